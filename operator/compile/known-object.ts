@@ -51,7 +51,8 @@ export function isMetadataEdit(before: KnownObject, after: KnownObject): boolean
 const noAnnotations: RawObject['annotations'] = {};
 
 /** The fields that can change the result of compile. */
-function contentOf({ spec, labels, annotations, createdAt, imported, files, refusedEdit, version, unread }: RawObject) {
+function contentOf(raw: RawObject) {
+  const { spec, labels, annotations, createdAt, imported, files, refusedEdit, version, unread, unreadInputs } = raw;
   return {
     spec,
     labels,
@@ -62,6 +63,7 @@ function contentOf({ spec, labels, annotations, createdAt, imported, files, refu
     ...(refusedEdit && { refusedEdit }),
     ...(version !== undefined && { version }),
     ...(unread && { unread }),
+    ...(unreadInputs && { unreadInputs }),
   };
 }
 

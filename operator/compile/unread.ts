@@ -4,7 +4,7 @@
 // placeholderFor() emits the units that it would emit with the content, and proxies keep their builds of them.
 // fleet/publish/views/unread-marks.ts turns the references that are recorded here into stamps and marks.
 
-import { keyOf, type ObjectKey, titleOf } from '#operator/resources/object.ts';
+import { keyOf, type ObjectKey, type RawObject, titleOf } from '#operator/resources/object.ts';
 import { placeholderOf, type UnreadPolicies } from '#proxy/common/contract/units/unread.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type CellChange, type CellKind, type InputKind, levels, type Reader } from './engine/graph.ts';
@@ -19,7 +19,11 @@ export function placeholderFor(read: Reader, referrer: ObjectKey, target: Object
   const raw = read.get(objects, keyOf(target))?.raw;
   if (raw?.version === undefined) return null;
   read.hold(referenceCell, `${keyOf(referrer)} ${keyOf(target)}`);
-  return raw.unread === true ? placeholderOf(keyOf(referrer)) : null;
+  return isUnreadFor(read, keyOf(referrer), raw) ? placeholderOf(keyOf(referrer)) : null;
+}
+
+function isUnreadFor(read: Reader, referrer: string, target: RawObject): boolean {
+  return target.unread === true || read.get(objects, referrer)?.raw?.unreadInputs?.includes(keyOf(target)) === true;
 }
 
 /** The end of a message that begins with the title of an unread object. */
@@ -42,7 +46,14 @@ const referenceCell: CellKind<ContentReference | null> = {
     if (raw === undefined) return null;
     // The spec of an unread object is unknown, so an object that is its own referrer is stamped by its version alone.
     const inputs = referrer === target ? '' : (read.get(objects, referrer)?.source.inputs ?? '');
-    return { referrer, inputs, target, title: titleOf(raw), version: raw.version ?? '', isUnread: raw.unread === true };
+    return {
+      referrer,
+      inputs,
+      target,
+      title: titleOf(raw),
+      version: raw.version ?? '',
+      isUnread: isUnreadFor(read, referrer, raw),
+    };
   },
 };
 

@@ -107,9 +107,14 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     statuses: added.flatMap(({ status }) => status ?? []),
     now: () => writing?.wallClock() ?? Date.now(),
     stored: (key) => writer?.stored(key) ?? [],
+    waits: source.waits,
   });
+  source.onWait = (key) => contain({ work: 'feature', feature: 'status' }, () => refresh([key]));
+  const objectOf = (key: string) => store.get(key) ?? source.waits?.get(key)?.object;
   const writers = added.flatMap((part) => part.writer ?? []);
-  const writer: StatusWriter | null = run.use(writing?.start(store, { statuses, kinds, writers, observer }) ?? null);
+  const writer: StatusWriter | null = run.use(
+    writing?.start({ get: objectOf }, { statuses, kinds, writers, observer }) ?? null,
+  );
   const timer = (ms: number, fn: () => void): (() => void) => systemClock.timer(ms, fn);
   const reporter = run.use(
     startReporter({

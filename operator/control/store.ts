@@ -177,5 +177,6 @@ function meaning(object: RawObject): readonly unknown[] {
     object.hitBug === true,
     object.version ?? '',
     object.unread ?? false,
+    object.unreadInputs ?? null,
   ];
 }

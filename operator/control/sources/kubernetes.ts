@@ -26,7 +26,8 @@ import { isTerminating, namespaceKind } from '#operator/resources/builtin/namesp
 import { keyOf, noMetadata, type ObjectKey, type RawObject, parseKey } from '#operator/resources/object.ts';
 import { referencesOf } from '#operator/resources/references.ts';
 import { FirstLists } from './first-lists.ts';
-import type { ObjectEvent, ObjectSource } from './object-event.ts';
+import { HeldObjects } from './held-objects.ts';
+import type { ObjectEvent, ObjectSource, ObjectWait } from './object-event.ts';
 import { UnreadPolicyLists } from './unread-policies.ts';
 import { lineOf, type RequiredFailure, requiredFailures } from './watch-trouble.ts';
 
@@ -87,14 +88,14 @@ interface KeptNamespace {
 }
 
 class ClusterSource implements KubernetesSource {
+  onWait: ObjectSource['onWait'];
   private readonly options: KubernetesOptions;
   private readonly keepsNamespaces: boolean;
   private readonly watched: Watched[] = [];
   private readonly lists: FirstLists<Watched>;
   private readonly observations = new Map<string, Observed>();
   private readonly observers = new Set<(key: string) => void>();
-  /** Objects that are waiting for the first fetch of something they refer to. */
-  private readonly held = new Map<string, RawObject>();
+  private readonly held: HeldObjects;
   private readonly referenced: ReferencedObjects<RawObject>;
   private readonly running: Promise<void>[] = [];
   private readonly ended = new AbortController();
@@ -134,11 +135,22 @@ class ClusterSource implements KubernetesSource {
       unread: (key, version) => ({ ...parseKey(key), ...noMetadata, spec: {}, version, unread: true }),
       onChange: (key, value) =>
         this.outbox.push(value === null ? { type: 'delete', key: parseKey(key) } : { type: 'upsert', object: value }),
-      settled: (key) => this.released(key),
+      settled: (key) => {
+        this.held.settled(key);
+        this.check();
+      },
       failed: (key, error) => this.unreadable(key, error),
       clock,
       random,
       reach: options.client.reach,
+    });
+    this.held = new HeldObjects({
+      referenced: this.referenced,
+      kinds: options.reading.kinds,
+      clock,
+      emit: (object) => this.outbox.push({ type: 'upsert', object }),
+      flush: () => this.flush(),
+      onWait: (key) => this.onWait?.(key),
     });
     // Avoids an unhandled rejection if the source is disposed before it starts.
     this.first.promise.catch(() => undefined);
@@ -163,9 +175,14 @@ class ClusterSource implements KubernetesSource {
     this.ended.abort();
     this.unreadPolicies[Symbol.dispose]();
     this.referenced[Symbol.dispose]();
+    this.held[Symbol.dispose]();
     for (const { listWatch } of this.watched) listWatch[Symbol.dispose]();
     this.first.reject(new Error('the source has ended'));
     await Promise.all(this.running);
+  }
+
+  get waits(): ReadonlyMap<string, ObjectWait> {
+    return this.held.waits;
   }
 
   get leftOut(): ReadonlySet<string> {
@@ -315,20 +332,13 @@ class ClusterSource implements KubernetesSource {
     );
     // After a bug, compile keeps the previous version of the object, which needs its previous references.
     const raw: RawObject = references === null ? { ...read, hitBug: true } : read;
-    if (references !== null && !raw.hitBug) this.referenced.refer(key, references);
-    if (this.synced && !this.referenced.isSettled(key)) {
-      this.held.set(key, raw);
-      return;
-    }
-    this.held.delete(key);
-    this.outbox.push({ type: 'upsert', object: raw });
+    this.held.put(raw, raw.hitBug ? null : references, this.synced);
   }
 
   private removed(object: ObjectKey): void {
     const key = keyOf(object);
     this.observations.delete(key);
-    this.held.delete(key);
-    this.referenced.refer(key, []);
+    this.held.remove(key);
     this.outbox.push({ type: 'delete', key: object });
   }
 
@@ -361,17 +371,6 @@ class ClusterSource implements KubernetesSource {
   private mayRead(namespace: string): boolean {
     const { namespaces = [] } = this.options.reading;
     return namespaces.length === 0 || namespaces.includes(namespace);
-  }
-
-  /** A referenced object arrived or is unavailable. Releases the objects that waited only for it. */
-  private released(key: string): void {
-    for (const owner of this.referenced.owners(key)) {
-      const object = this.held.get(owner);
-      if (object === undefined || !this.referenced.isSettled(owner)) continue;
-      this.held.delete(owner);
-      this.outbox.push({ type: 'upsert', object });
-    }
-    this.check();
   }
 
   private unreadable(key: string, error: unknown): void {
@@ -409,9 +408,7 @@ class ClusterSource implements KubernetesSource {
   }
 
   private flush(): void {
-    const events = this.lists.pass(this.outbox, (name) =>
-      [...this.held.values()].some((raw) => raw.namespace === name),
-    );
+    const events = this.lists.pass(this.outbox, (name) => this.held.hasAnyIn(name));
     this.outbox = [];
     if (events.length > 0) this.listener?.(events);
   }

@@ -16,7 +16,18 @@ export type ObjectEvent =
    */
   | { type: 'diagnostics'; place: string; diagnostics: readonly Diagnostic[]; isData?: true };
 
+/** A version of an object that the source holds back. */
+export interface ObjectWait {
+  readonly object: RawObject;
+  /** The keys of the changed Secrets and ConfigMaps that it waits for. */
+  readonly inputs: readonly string[];
+}
+
 export interface ObjectSource extends AsyncDisposable {
+  /** By object key. Only a cluster's source holds objects back. */
+  readonly waits?: ReadonlyMap<string, ObjectWait>;
+  /** The source calls this function, if it is set, with the key of each entry of `waits` that has changed. */
+  onWait?: ((key: string) => void) | undefined;
   /** Starts emitting events, one call per batch. Resolves after `synced` was emitted. */
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void>;
 }

@@ -11,11 +11,13 @@ import { noFindings } from '#operator/compile/engine/emit.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import type { ObjectWait } from '#operator/control/sources/object-event.ts';
 import type { ObjectChange } from '#operator/control/store.ts';
 import { type AckState, noAcks } from '#operator/fleet/publish/acks.ts';
 import { BackendIndex } from './backend-index.ts';
 import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
+import { statusOfWait } from './waits.ts';
 import { UnitIndex } from './unit-index.ts';
 
 /** An extension can declare a further field for its writer. */
@@ -50,6 +52,8 @@ export interface StatusTableOptions {
   readonly now: () => number;
   /** An object's stored conditions, whichever replica wrote them. Default: none. */
   readonly stored?: (key: string) => readonly Condition[];
+  /** The objects whose newest version the source holds back. A change of an entry must be passed as `stale`. */
+  readonly waits?: ReadonlyMap<string, ObjectWait> | undefined;
 }
 
 /** What happened since the last update. All parts belong to one moment. */
@@ -163,6 +167,15 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
     return { object, diagnostics, ...described };
   };
 
+  const containedStatusOf = (key: string, entry: Entry, before: ObjectStatus | undefined): ObjectStatus => {
+    try {
+      return statusOf(key, entry, before);
+    } catch (error) {
+      containBug({ work: 'object', object: key }, error);
+      return statusAfterBug(entry, before);
+    }
+  };
+
   return {
     all: statuses,
     summaryOf: (status) => byKind.get(status.object.kind)?.summary?.(status) ?? null,
@@ -193,16 +206,13 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
       for (const key of [...dirty].toSorted()) {
         const entry = entries.get(key);
         const before = statuses.get(key);
-        if (entry === undefined) {
+        let status = entry && containedStatusOf(key, entry, before);
+        const wait = options.waits?.get(key);
+        if (wait !== undefined)
+          status = statusOfWait(wait, status, kinds.get(wait.object.kind), units.unitsOf(key).size > 0);
+        if (status === undefined) {
           if (statuses.delete(key)) changed.set(key, null);
           continue;
-        }
-        let status: ObjectStatus;
-        try {
-          status = statusOf(key, entry, before);
-        } catch (error) {
-          containBug({ work: 'object', object: key }, error);
-          status = statusAfterBug(entry, before);
         }
         if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);

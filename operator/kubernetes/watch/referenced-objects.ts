@@ -51,7 +51,7 @@ const retriesAtOnce = atOnce / 2;
 /** The longest pause between two fetches, unless the API server asks for more, so that closed routes soon open again. */
 const maxPauseMs = 4_000;
 /** Milliseconds until an object that cannot be fetched counts as unread. */
-const deadlineMs = {
+export const deadlineMs = {
   /** From the first failure, for an object without previous content. Edits that refer to the object wait this long. */
   neverRead: 3_000,
   /** From the first failure. Even a new label causes a fetch, and a busy API server must not close routes for that. */
@@ -97,6 +97,12 @@ export class ReferencedObjects<T> implements Disposable {
   /** False while the first fetch of any object that `owner` refers to is pending. */
   isSettled(owner: string): boolean {
     return (this.byOwner.get(owner) ?? []).every((key) => isSettled(this.entries.get(key)));
+  }
+
+  /** Whether the reported content is still in effect although the watch has announced a newer version. */
+  isOutdated(key: string): boolean {
+    const { version = '', deadline = Infinity } = this.entries.get(key) ?? {};
+    return version !== '' && deadline !== Infinity && this.options.listedVersion(key) !== version;
   }
 
   /** True when no first fetch is pending. */
@@ -215,11 +221,11 @@ export class ReferencedObjects<T> implements Disposable {
     const wasReported = entry.value !== null;
     entry.value = found?.value ?? null;
     if (found !== null || wasReported) this.options.onChange(key, entry.value);
-    this.options.settled(key);
     // The result may not include a change that happened during the fetch.
     const { versionDuringFetch } = entry;
     entry.versionDuringFetch = null;
     if (versionDuringFetch !== null) this.changed(key, versionDuringFetch);
+    this.options.settled(key);
   }
 
   /** For a short time the previous value stays in effect, and referring objects wait. */

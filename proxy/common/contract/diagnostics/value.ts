@@ -26,6 +26,13 @@ export const valueDiagnostics = {
     cause: 'The object is accepted, but the value is ignored in whole or in part, or cannot have the intended effect.',
     remedy: 'Change the value as the message suggests.',
   },
+  InputPending: {
+    severity: 'info',
+    title: 'Object waits for a changed Secret or ConfigMap',
+    cause:
+      'A new or edited object refers to a Secret or ConfigMap that has changed, and the API server has not returned the new content yet. The former content may not fit the new version, so the previous version keeps serving, normally for at most 30 s.',
+    remedy: "None. If it happens often, remove the cause that the operator's log names.",
+  },
   InputUnread: {
     severity: 'error',
     isTransient: true,

@@ -1,0 +1,152 @@
+// Holds back new and edited objects while the content of a Secret or ConfigMap that they refer to is not known. Content
+// that is kept through failing reads only fits the objects that it was served with: one release may change a key, and
+// the server that gets it. Meanwhile the previous version of an edited object keeps serving. Deletions never wait.
+
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { ReferencedObjects } from '#operator/kubernetes/watch/referenced-objects.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { ObjectWait } from './object-event.ts';
+
+/** Then the object is served with the outdated Secrets unread. A shorter wait would let a label and an edit close a route. */
+export const maxHoldMs = 30_000;
+/** Most waits end within milliseconds, and must not cause a write of the status. */
+const reportAfterMs = 1000;
+
+interface HeldOptions {
+  readonly referenced: Pick<ReferencedObjects<unknown>, 'refer' | 'owners' | 'isSettled' | 'isOutdated'>;
+  readonly kinds: Kinds;
+  readonly clock: Clock;
+  readonly emit: (object: RawObject) => void;
+  /** Called after a timer has emitted an object. */
+  readonly flush: () => void;
+  /** Called when the entry of `waits` with this key has changed. */
+  readonly onWait: (key: string) => void;
+}
+
+interface Version {
+  readonly object: RawObject;
+  /** The keys of its Secrets and ConfigMaps. */
+  readonly references: readonly string[];
+}
+
+interface Hold {
+  version: Version;
+  readonly since: number;
+  readonly cancelTimers: readonly (() => void)[];
+}
+
+export class HeldObjects implements Disposable {
+  /** The waits that the status reports, by object key. */
+  readonly waits = new Map<string, ObjectWait>();
+  private readonly options: HeldOptions;
+  private readonly holds = new Map<string, Hold>();
+  /** The last emitted version of each object that has references or uses a Filter. */
+  private readonly served = new Map<string, Version>();
+
+  constructor(options: HeldOptions) {
+    this.options = options;
+  }
+
+  get size(): number {
+    return this.holds.size;
+  }
+
+  hasAnyIn(namespace: string): boolean {
+    return [...this.holds.values()].some(({ version }) => version.object.namespace === namespace);
+  }
+
+  /** `references` is null if they are unknown, and the previous ones must stay. Nothing is held without `mayHold`. */
+  put(object: RawObject, references: readonly string[] | null, mayHold: boolean): void {
+    const key = keyOf(object);
+    const version = { object, references: references ?? this.served.get(key)?.references ?? [] };
+    if (mayHold) this.decide(key, version);
+    else this.serve(key, version, []);
+  }
+
+  remove(key: string): void {
+    this.endHold(key);
+    this.served.delete(key);
+    this.options.referenced.refer(key, []);
+  }
+
+  /** Called when a Secret or ConfigMap was reported as read, absent or unread. */
+  settled(reference: string): void {
+    for (const key of this.options.referenced.owners(reference)) {
+      const served = this.served.get(key);
+      const version = this.holds.get(key)?.version ?? (served?.object.unreadInputs && served);
+      if (version !== undefined) this.decide(key, version);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const { cancelTimers } of this.holds.values()) for (const cancel of cancelTimers) cancel();
+  }
+
+  private decide(key: string, version: Version): void {
+    const { referenced, clock } = this.options;
+    const outdated = (keys: readonly string[] = []): string[] => keys.filter((each) => referenced.isOutdated(each));
+    const served = this.served.get(key);
+    if (served !== undefined && !this.isEdit(served.object, version.object))
+      return this.serve(key, version, outdated(served.object.unreadInputs));
+    // A Filter becomes part of the object that uses it, and so do its Secrets.
+    const ofFilters = this.filtersOf(version.object).flatMap(
+      (filter) => (this.holds.get(filter)?.version ?? this.served.get(filter))?.references ?? [],
+    );
+    // The served version needs its references until it is replaced.
+    referenced.refer(key, [...new Set([...version.references, ...ofFilters, ...(served?.references ?? [])])]);
+    const [own, shared] = [outdated(version.references), outdated(ofFilters)];
+    const heldMs = clock.now() - (this.holds.get(key)?.since ?? clock.now());
+    // A Filter's Secret cannot be unread for only one user of that Filter, so the wait for it lasts until it is settled.
+    if (referenced.isSettled(key) && shared.length === 0 && (own.length === 0 || heldMs >= maxHoldMs))
+      return this.serve(key, version, own);
+    this.hold(key, version);
+    if (heldMs < reportAfterMs || own.length + shared.length === 0) return;
+    this.waits.set(key, { object: version.object, inputs: [...own, ...shared] });
+    this.options.onWait(key);
+  }
+
+  private hold(key: string, version: Version): void {
+    const { clock, flush } = this.options;
+    const known = this.holds.get(key);
+    if (known !== undefined) return void (known.version = version);
+    const decideAgain = (): void => {
+      this.decide(key, hold.version);
+      flush();
+    };
+    // Node's timers may fire a fraction of a millisecond early.
+    const cancelTimers = [reportAfterMs, maxHoldMs].map((ms) => clock.timer(ms + 10, decideAgain));
+    const hold = { version, since: clock.now(), cancelTimers };
+    this.holds.set(key, hold);
+  }
+
+  private serve(key: string, { object: offered, references }: Version, unreadInputs: readonly string[]): void {
+    const { unreadInputs: former, ...plain } = offered;
+    const object = unreadInputs.length > 0 ? { ...plain, unreadInputs } : former === undefined ? offered : plain;
+    if (references.length + this.filtersOf(object).length === 0) this.served.delete(key);
+    else this.served.set(key, { object, references });
+    this.endHold(key);
+    this.options.referenced.refer(key, references);
+    this.options.emit(object);
+  }
+
+  private endHold(key: string): void {
+    for (const cancel of this.holds.get(key)?.cancelTimers ?? []) cancel();
+    this.holds.delete(key);
+    if (this.waits.delete(key)) this.options.onWait(key);
+  }
+
+  /** Labels, the status and annotations that compile ignores make no edit. */
+  private isEdit(before: RawObject, after: RawObject): boolean {
+    const used = this.options.kinds.get(after.kind)?.usedAnnotations;
+    const contentOf = ({ spec, createdAt, annotations }: RawObject) => [spec, createdAt, used?.(annotations)];
+    return !sameValue(contentOf(before), contentOf(after));
+  }
+
+  /** The keys of the Filter objects that the object names in `filterRef`. */
+  private filtersOf({ kind, namespace, spec }: RawObject): string[] {
+    const named = [...(this.options.kinds.get(kind)?.namedObjects?.(spec) ?? [])];
+    return named.filter((each) => each.kind === 'Filter').map((each) => keyOf({ ...each, namespace }));
+  }
+}
