@@ -7,6 +7,7 @@
 // behaviour.
 
 import { RE2JS } from 're2js';
+import { mayStartWith, requiredPrefixes } from './regexp-prefixes.ts';
 import { isSimpleText, simpleRegexp } from './simple-regexp.ts';
 import { abridged } from './wording.ts';
 
@@ -183,6 +184,8 @@ class LinearRegexp implements Regexp {
   private readonly re2: RE2JS;
   private readonly simple: RegExp | null;
   private readonly literal: string;
+  /** A text that starts with none of these cannot match, and is not charged to the budget. */
+  private readonly prefixes: readonly string[];
   private readonly shape: 'anywhere' | 'start' | 'end' | 'whole' | 'none';
   private isBounded = false;
   private template = '';
@@ -198,6 +201,7 @@ class LinearRegexp implements Regexp {
     const literal = literalOf(inner);
     this.literal = literal ?? '';
     this.simple = literal === null ? simpleRegexp(pattern) : null;
+    this.prefixes = requiredPrefixes(re2.re2().prog);
     if (literal === null) this.shape = 'none';
     else if (atStart) this.shape = atEnd ? 'whole' : 'start';
     else this.shape = atEnd ? 'end' : 'anywhere';
@@ -214,6 +218,7 @@ class LinearRegexp implements Regexp {
       case 'whole':
         return text === this.literal;
       case 'none':
+        if (!mayStartWith(text, this.prefixes)) return false;
         if (this.simple === null || !isSimpleText(text)) return this.engine(text.length).test(text);
         spend(text.length * this.size);
         return this.simple.test(text);
@@ -295,6 +300,7 @@ class LinearRegexp implements Regexp {
   }
 
   groups(text: string): readonly (string | undefined)[] | null {
+    if (!mayStartWith(text, this.prefixes)) return null;
     if (this.simple !== null && isSimpleText(text)) {
       spend(text.length * this.size);
       return this.simple.exec(text);
