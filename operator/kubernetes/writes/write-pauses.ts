@@ -112,7 +112,7 @@ function turnOf(kind: Kind, namespace: string, now: number): number {
   return kind.lastTurn;
 }
 
-function placeOf(key: string): [kind: string, namespace: string] {
+export function placeOf(key: string): [kind: string, namespace: string] {
   const [kind = '', namespace = ''] = key.split('/', 2);
   return [kind, namespace];
 }

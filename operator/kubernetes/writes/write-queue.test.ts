@@ -145,7 +145,7 @@ describe('a queue of writes', () => {
     await world.mark('Ingress/a/1');
     await world.answer(error);
     await world.mark('Ingress/a/2', 'Ingress/b/1', 'Pipeline/a/1');
-    expect(world.begun.slice(1)).toEqual(['Ingress/b/1', 'Pipeline/a/1']);
+    expect(world.begun.slice(1)).toEqual(['Pipeline/a/1', 'Ingress/b/1']);
     for (let i = 0; i < 2; i++) await world.answer();
     await world.pass(ms - 1);
     expect(world.begun).toHaveLength(3);
@@ -174,11 +174,42 @@ describe('a queue of writes', () => {
   it('sends more important writes first, and reserves room for them if the others get no response', async () => {
     const world = new World();
     await world.mark('Event/a/1', 'Event/b/1', 'Event/c/1', 'Event/d/1', 'Ingress/a/1', 'Ingress/a/2');
-    expect(world.begun).toEqual(['Ingress/a/1', 'Ingress/a/2', 'Event/a/1', 'Event/b/1']);
-    await world.answer();
+    expect(world.begun).toEqual(['Ingress/a/1', 'Event/b/1', 'Event/c/1', 'Ingress/a/2']);
     await world.answer();
     await world.mark('Ingress/a/3');
     expect(world.begun.slice(4)).toEqual(['Ingress/a/3']);
+  });
+
+  it('lets namespaces take turns, and gives all slots to a namespace that is alone', async () => {
+    const world = new World();
+    await world.mark(...Array.from({ length: 700 }, (_, n) => `Pipeline/large/${n}`));
+    world.attempts.set('Ingress/small/unchanged', nothing);
+    await world.mark('Event/small/1', 'Ingress/small/unchanged', 'Ingress/small/web');
+    for (let i = 0; i < 5; i++) await world.answer();
+    expect(world.begun.slice(4)).toEqual([
+      'Pipeline/large/4',
+      'Ingress/small/web',
+      'Pipeline/large/5',
+      'Event/small/1',
+      'Pipeline/large/6',
+    ]);
+    while (world.begun.length < 702) {
+      expect(world.queue.inFlight).toBe(4);
+      await world.answer();
+    }
+  });
+
+  it('writes the Event of a namespace that always has statuses due, after five seconds', async () => {
+    const world = new World();
+    await world.mark('Event/a/1', 'Event/a/2', ...Array.from({ length: 8 }, (_, n) => `Pipeline/a/${n}`));
+    const startedAt: Record<string, number> = {};
+    for (let second = 1; second <= 12; second++) {
+      await world.pass(1_000);
+      await world.mark(`Pipeline/a/new-${second}`);
+      await world.answer();
+      startedAt[world.begun.at(-1) ?? ''] = second;
+    }
+    expect(startedAt).toMatchObject({ 'Event/a/1': 5, 'Event/a/2': 10 });
   });
 
   it('leaves room for other kinds while one kind fails, which may take half a minute each time', async () => {

@@ -1,6 +1,7 @@
 // A queue of API server writes, deduplicated by key. At most four requests run at a time, and none while writing is not
 // allowed. The owner builds each write just before it is sent, so it includes the latest changes and a key that waits
-// long is written once.
+// long is written once. Keys are `Kind/namespace/name`. Namespaces take turns, one request each, so that thousands of
+// writes for one namespace do not delay another.
 //
 //   mark(key) ──▶ due ──may we?──▶ attempt ──▶ nothing to write · later · a request ──▶ done
 //                  ▲                                               │           └─ conflict, refusal: that key backs off
@@ -12,7 +13,8 @@ import { askedDelayMs, backOffMs } from '../back-off.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
-import { WritePauses } from './write-pauses.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { placeOf, WritePauses } from './write-pauses.ts';
 
 export type Attempt =
   | { readonly kind: 'nothing' }
@@ -27,7 +29,7 @@ export interface WriteQueueOptions {
   readonly attempt: (key: string) => Attempt;
   /** Reports a failed request that will be retried: the first of consecutive failures, and one per outage. */
   readonly failed: (key: string, error: unknown) => void;
-  /** Low-priority keys (best-effort Events). They start only when nothing else is due and get half of the slots. */
+  /** Low-priority keys (best-effort Events). They give way to the other keys of their namespace, and get half of the slots. */
   readonly givesWay: (key: string) => boolean;
   readonly clock: Clock;
   readonly random: () => number;
@@ -55,7 +57,17 @@ interface Entry {
   cancel: (() => void) | null;
 }
 
+/** The keys of one namespace that are due, oldest first. */
+interface DueKeys {
+  readonly urgent: Set<string>;
+  readonly lowPriority: Set<string>;
+  /** Since when the next low-priority key has given way. */
+  givesWaySince: number;
+}
+
 const atOnce = 4;
+/** A low-priority key gives way for at most this long, so that a namespace that is always busy still gets its Events. */
+const maxGiveWayMs = 5_000;
 /** Slots for kinds that are failing somewhere. Each request may take 30 s and must not block other kinds. */
 const ofFailing = 2;
 /** Consecutive 404s that a lagging watch can still explain. */
@@ -65,9 +77,8 @@ export class WriteQueue implements Disposable {
   readonly counts: WriteCounts = { writes: 0, conflicts: 0, refused: 0, missing: 0, failed: 0 };
   private readonly options: WriteQueueOptions;
   private readonly entries = new Map<string, Entry>();
-  private readonly due = new Set<string>();
-  /** Low-priority keys that are due. */
-  private readonly dueLast = new Set<string>();
+  /** By namespace, in the order of their turns. */
+  private readonly due = new Map<string, DueKeys>();
   private running = 0;
   private runningLast = 0;
   /** Running requests whose kind was failing somewhere when they started. */
@@ -110,14 +121,15 @@ export class WriteQueue implements Disposable {
 
   /** Starts as many writes as allowed. Also called when writing is allowed again. */
   pump(): void {
-    // Iterate each set once. Restarting for every key would rescan all earlier entries.
-    for (const key of this.due) {
+    // A namespace that has had its turn moves to the end of the map, where this loop meets it again.
+    for (const [namespace, due] of this.due) {
       if (!this.mayBegin) return;
-      if (this.hasRoom(key)) this.begin(key);
-    }
-    for (const key of this.dueLast) {
-      if (!this.mayBegin || this.runningLast >= atOnce / 2) return;
-      if (this.hasRoom(key)) this.begin(key);
+      const hasBegun = this.takeTurn(due);
+      const isEmpty = due.urgent.size + due.lowPriority.size === 0;
+      // A request that fails at once runs this method again, which may have replaced the namespace's keys.
+      if ((!hasBegun && !isEmpty) || this.due.get(namespace) !== due) continue;
+      this.due.delete(namespace);
+      if (!isEmpty) this.due.set(namespace, due);
     }
   }
 
@@ -139,7 +151,6 @@ export class WriteQueue implements Disposable {
       if (entry.state !== 'running') this.entries.delete(key);
     }
     this.due.clear();
-    this.dueLast.clear();
   }
 
   [Symbol.dispose](): void {
@@ -162,7 +173,13 @@ export class WriteQueue implements Disposable {
     entry.cancel = null;
     entry.state = 'due';
     this.entries.set(key, entry);
-    (this.options.givesWay(key) ? this.dueLast : this.due).add(key);
+    const due = getOrInsert(this.due, placeOf(key)[1], () => ({
+      urgent: new Set<string>(),
+      lowPriority: new Set<string>(),
+      givesWaySince: 0,
+    }));
+    if (due.lowPriority.size === 0) due.givesWaySince = this.options.clock.now();
+    (this.options.givesWay(key) ? due.lowPriority : due.urgent).add(key);
     if (this.pumping) return;
     this.pumping = true;
     // Batch with the other keys marked in this event loop turn.
@@ -172,11 +189,32 @@ export class WriteQueue implements Disposable {
     });
   }
 
-  private begin(key: string): void {
-    this.due.delete(key);
-    this.dueLast.delete(key);
+  /** Starts one request for a namespace. Returns false if none of its keys can start one now. */
+  private takeTurn(due: DueKeys): boolean {
+    const now = this.options.clock.now();
+    const isOverdue = now - due.givesWaySince >= maxGiveWayMs;
+    if (!isOverdue && this.beginFirst(due.urgent)) return true;
+    if (this.runningLast >= atOnce / 2 || !this.beginFirst(due.lowPriority))
+      return isOverdue && this.beginFirst(due.urgent);
+    due.givesWaySince = now;
+    return true;
+  }
+
+  /** Attempts keys in their order, until one starts a request. */
+  private beginFirst(keys: Set<string>): boolean {
+    for (const key of keys) {
+      if (!this.mayBegin) break;
+      if (!this.hasRoom(key)) continue;
+      keys.delete(key);
+      if (this.begin(key)) return true;
+    }
+    return false;
+  }
+
+  /** Returns whether the key had something to write. */
+  private begin(key: string): boolean {
     const entry = this.entries.get(key);
-    if (entry === undefined) return;
+    if (entry === undefined) return false;
     const left = this.holds.left(key);
     const attempt: Attempt = left > 0 ? { kind: 'later', ms: left } : this.attempt(key);
     if (attempt.kind === 'nothing') {
@@ -187,6 +225,7 @@ export class WriteQueue implements Disposable {
       entry.state = 'running';
       void this.write(key, entry, attempt.run);
     }
+    return attempt.kind === 'write';
   }
 
   /** After a bug, the object is not written until it changes again. */

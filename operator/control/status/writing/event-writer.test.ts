@@ -60,6 +60,18 @@ describe('Events', () => {
     expect(reported(world).slice(verdictBurst)).toEqual(['ForeignProtection z', 'AnnotationsWork later']);
   });
 
+  it('are not suppressed in a small namespace because a large one has used up the rate limit', async () => {
+    const fine = { 'nginx.ingress.kubernetes.io/app-root': '/app' };
+    const many = Array.from({ length: verdictBurst + 10 }, (_, n) => ingress(`a${n}`, fine));
+    using world = new WriterWorld([
+      service,
+      ...many,
+      ...[service, ingress('z', fine)].map((one) => ({ ...one, namespace: 'small' })),
+    ]);
+    await world.settle(60_000);
+    expect(reported(world)).toContain('AnnotationsWork z');
+  });
+
   it('have the same name on every replica, and count as written if they already exist', async () => {
     using first = new WriterWorld([service, ingress('shop', foreign)]);
     await first.settle();

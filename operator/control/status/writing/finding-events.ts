@@ -2,6 +2,7 @@
 // that need no action. These are rate-limited, so that a start with thousands of Ingresses does not flood the cluster.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { noteOf, type EventDraft } from '#operator/kubernetes/writes/event-body.ts';
 
 const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWithoutMeaning']);
@@ -34,18 +35,30 @@ export function findingEvents(diagnostics: readonly Diagnostic[], about: EventDr
 
 export const verdictBurst = 300;
 const verdictsPerSecond = 2;
+/** A namespace may take this many tokens from the reserve, which is as large as the burst. */
+const reservedPerNamespace = 10;
+const maxNamespaces = 1_000;
 
-/** A token bucket. Events about anything that is not served as written are never rate-limited. */
+/**
+ * A token bucket, with a reserve for the namespaces that have had few Events, so that a large namespace cannot silence
+ * the others. Events about anything that is not served as written are never rate-limited.
+ */
 export class EventRateLimiter {
   private tokens = verdictBurst;
   private refilled = -Infinity;
+  /** By namespace: the tokens that it has taken since the bucket was last full. */
+  private readonly taken = new Map<string, number>();
 
   /** `now`: milliseconds. */
-  admits({ reason }: EventDraft, now: number): boolean {
+  admits({ reason, about }: EventDraft, now: number): boolean {
     if (!rateLimited.has(reason)) return true;
     this.tokens = Math.min(verdictBurst, this.tokens + ((now - this.refilled) / 1000) * verdictsPerSecond);
     this.refilled = now;
-    if (this.tokens < 1) return false;
+    if (this.tokens === verdictBurst) this.taken.clear();
+    const taken = this.taken.get(about.namespace) ?? 0;
+    if (this.tokens < (taken < reservedPerNamespace ? 1 - verdictBurst : 1)) return false;
+    this.taken.set(about.namespace, taken + 1);
+    evictOldest(this.taken, maxNamespaces);
     this.tokens--;
     return true;
   }
