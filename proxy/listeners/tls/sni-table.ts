@@ -1,7 +1,7 @@
 // Selects the certificate for a server name (SNI): an exact match, else a wildcard for one label (RFC 9525 6.3), else the
 // default certificate of the listener. The owner of the host has precedence, then other owners in its namespace, in order.
-// Certificates from other namespaces are only used for hosts without an owner: anyone can create a certificate for any name,
-// and clients would reject it where the default one may be valid. A lookup takes two map accesses and the owner of the host,
+// Certificates from other namespaces are only used for hosts without an owner, or if the owner names them as guests: anyone can
+// create a certificate for any name, and clients would reject it where the default one may be valid. A lookup takes two map accesses and the owner of the host,
 // regardless of the number of certificates. The runtime updates the table with owners and certificates.
 
 import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
@@ -10,6 +10,8 @@ export interface HostOwner {
   /** Name of its unit. */
   readonly name: string;
   readonly namespace: string;
+  /** Set if other namespaces share the host: those whose certificates may stand in for the certificates of `namespace`. */
+  readonly guests?: ReadonlySet<string> | undefined;
   /** A Gateway, or an owner that shares the host with a route. It may fall back to any Gateway's certificate. */
   readonly isGateway?: boolean;
   /** Across tenants: whether the certificates of a Gateway may be used, given the name of its unit. */
@@ -75,17 +77,23 @@ export class SniTable {
     const isOfGateway = (use: Use): boolean => use.isGateway === true && owner.accepts?.(use.owner) !== false;
     const own = (use: Use): boolean => use.owner === owner.name && (use.isGateway !== true || isOfGateway(use));
     const near = (use: Use): boolean => scopeOfUnit(use.certificate) === owner.namespace;
-    const found = exact?.find(own) ?? wildcard?.find(own) ?? exact?.find(near) ?? wildcard?.find(near);
-    if (found !== undefined || owner.isGateway !== true) return found?.certificate ?? null;
-    return (exact?.find(isOfGateway) ?? wildcard?.find(isOfGateway))?.certificate ?? null;
+    const find = (test: (use: Use) => boolean): Use | undefined => exact?.find(test) ?? wildcard?.find(test);
+    const ofGateway = (): Use | undefined => (owner.isGateway === true ? find(isOfGateway) : undefined);
+    const { guests } = owner;
+    if (guests === undefined) return (find(own) ?? find(near) ?? ofGateway())?.certificate ?? null;
+    // The owner of a shared host also lists the certificates of its guests, which must not precede the holder's.
+    const ofHolder = find((use) => own(use) && near(use)) ?? find(near) ?? ofGateway();
+    return (ofHolder ?? find((use) => guests.has(scopeOfUnit(use.certificate))) ?? find(own))?.certificate ?? null;
   }
 
-  /** The other certificates for the host in the namespace of the `selected` one, in order of preference. */
+  /** The other certificates for the host in the namespace of the `selected` one, and then in those of the host's guests. */
   alternatives(host: string, selected: string): string[] {
-    const namespace = scopeOfUnit(selected);
-    return this.usesOf(host, namespace)
-      .map(({ certificate }) => certificate)
-      .filter((certificate) => certificate !== selected && scopeOfUnit(certificate) === namespace);
+    const namespaces = new Set([scopeOfUnit(selected), ...(this.ownerOf(host)?.guests ?? [])]);
+    return [...namespaces].flatMap((namespace) =>
+      this.usesOf(host, namespace)
+        .map(({ certificate }) => certificate)
+        .filter((certificate) => certificate !== selected && scopeOfUnit(certificate) === namespace),
+    );
   }
 
   /** Whether any name has certificates with different types of key. */

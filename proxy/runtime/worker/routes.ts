@@ -185,12 +185,12 @@ function readableHosts(content: unknown): RuleContent['hosts'] {
 export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | null {
   const owner = table.chooseCertifier(host);
   if (owner === null) return null;
-  // If several Ingresses share a host, it belongs to the first.
-  const namespace = namespaceOfObjectUnit(owner.ruleNames[0] ?? '');
-  const { serverNames, stream, certificateNamespaces: configured } = owner.content;
+  const { serverNames, stream, certifiers, certificateNamespaces: configured } = owner.content;
+  const [namespace = namespaceOfObjectUnit(owner.ruleNames[0] ?? ''), ...guests] = certifiers ?? [];
   const found = {
     name: owner.name,
     namespace,
+    guests: certifiers && new Set(guests),
     isGateway: (serverNames ?? stream) !== undefined || table.hasRoute(host),
   };
   const namespaces = table.certificateNamespaces(host) ?? (configured === undefined ? null : new Set(configured));

@@ -28,6 +28,9 @@ owner/Ingress/https/a.io:
   certificates:
     - certificate/default/a/tls
     - certificate/other/b/tls
+  certifiers:
+    - default
+    - other
 rule/Ingress/default/web/a.io:
   from: Ingress/default/web
   hosts:

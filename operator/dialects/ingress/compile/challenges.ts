@@ -7,8 +7,9 @@
 
 import { hostKey, hostOwnerCell } from '#operator/compile/routes/hosts.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
+import { memberNamespace } from './member-id.ts';
 import { ingressOptions } from './options.ts';
-import type { Holder } from './order.ts';
+import type { DatedMember } from './order.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 
 /**
@@ -18,25 +19,25 @@ import { find } from '#operator/compile/engine/inputs.ts';
 export function challengedNamespace(
   read: Reader,
   host: string,
-  oldest: (host: string) => Holder | null,
+  oldest: (host: string) => DatedMember | null,
 ): string | null {
-  const exact = holderOf(read, { kind: 'exact', value: host }, oldest(host));
+  const exact = ownerOf(read, { kind: 'exact', value: host }, oldest(host));
   if (exact !== null) return exact;
   const first = host.indexOf('.');
   for (let dot = first; dot !== -1; dot = host.indexOf('.', dot + 1)) {
     const rest = host.slice(dot);
     // Wildcards in an Ingress match one label.
     const ingress = dot === first ? oldest(`*${rest}`) : null;
-    const found = holderOf(read, { kind: 'suffix', value: rest }, ingress);
+    const found = ownerOf(read, { kind: 'suffix', value: rest }, ingress);
     if (found !== null) return found;
   }
   return null;
 }
 
-function holderOf(
+function ownerOf(
   read: Reader,
   match: { readonly kind: 'exact' | 'suffix'; readonly value: string },
-  ingress: Holder | null,
+  ingress: DatedMember | null,
 ): string | null {
   const { http, https } = read.get(ingressOptions, '');
   const clear = serverOf(read, hostKey(http, match));
@@ -46,7 +47,7 @@ function holderOf(
   return namespaceOf(secure.createdAt < ingress.createdAt ? secure : ingress);
 }
 
-function serverOf(read: Reader, key: string): Holder | null {
+function serverOf(read: Reader, key: string): DatedMember | null {
   const owner = read.get(hostOwnerCell, key);
   if (owner === '') return null;
   const slash = owner.indexOf('/');
@@ -54,6 +55,6 @@ function serverOf(read: Reader, key: string): Holder | null {
   return { createdAt: object?.createdAt ?? '', name: owner };
 }
 
-function namespaceOf(holder: Holder | null): string | null {
-  return holder?.name.slice(0, holder.name.indexOf('/')) ?? null;
+function namespaceOf(owner: DatedMember | null): string | null {
+  return owner === null ? null : memberNamespace(owner.name);
 }

@@ -1,13 +1,14 @@
 // Merges all members with the same host: Ingresses, and objects of other kinds (member-claims.ts). If two have the same path,
 // the older one has precedence, then the first by namespace/name, then the earlier rule. Each listener has one owner unit for
-// the host, which refers to a rule unit of each member.
+// the host, which refers to a rule unit of each member. Settings of the whole host come from its holder (holder.ts).
 
-import { fitted } from '#proxy/common/primitives/collections.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { HostMatch, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { digest, emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
+import { digest, emit, noFindings, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import type { Place } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { certificateCell } from '#operator/compile/listeners/secret-pairs.ts';
 import { ownerContent } from '#operator/compile/routes/owner-content.ts';
@@ -16,12 +17,13 @@ import { unitName, objectUnit, certificateOfSecret } from '#proxy/common/contrac
 import { challengedNamespace } from './challenges.ts';
 import { challengedHost, hostMatches, hostOfKey, type IngressHostClaim, isPrivateKey } from './claims.ts';
 import { hostTlsOf, type HostTlsReading } from '../nginx/compile/host-tls.ts';
+import { guardOf, type HostGuard, holderOf, protectsHost } from './holder.ts';
 import { ingressPortCell } from './listeners.ts';
-import { memberOrigin } from './member-id.ts';
+import { memberId, memberNamespace, memberOrigin, memberTitle } from './member-id.ts';
 import { type NginxShare, nginxShares } from '../nginx/compile/host.ts';
 import { withPlainOwner } from '../nginx/compile/substitutes.ts';
 import { oldestOf, servedMembers } from './order.ts';
-import { hasCertificate, unreadCertificate, secretCarrierCell } from './tls.ts';
+import { certifiersOf, hasCertificate, unreadCertificate, secretCarrierCell } from './tls.ts';
 
 export interface HostMember {
   /** See member-id.ts. */
@@ -29,6 +31,11 @@ export interface HostMember {
   readonly redirect: boolean;
   /** Set if the redirect depends on an unread certificate. Proxies then keep redirecting, or keep serving. */
   readonly redirectPlaceholder?: string;
+  /**
+   * A guest with TLS on the host, while this member's paths stay open to plain HTTP. If that guest was the holder
+   * before, the paths have lost their redirect.
+   */
+  readonly securedGuest?: string;
   readonly secrets: readonly string[];
   /** Paths lost to other members, each with the id of the winning member. */
   readonly lost: Readonly<Record<string, string>>;
@@ -39,7 +46,7 @@ export interface HostMember {
   /** Absent if no Ingress of the host involves ingress-nginx. */
   readonly nginx: NginxShare | undefined;
   /** An Ingress that protects the whole host with annotations, which cannot be applied to a member of another kind. */
-  readonly guard?: string;
+  readonly guard?: HostGuard | undefined;
 }
 
 /** Maximum numbers of Ingresses and certificates of a host, because its owner unit has a size limit. */
@@ -49,6 +56,8 @@ const maxCertificates = 1000;
 const nothingLost: HostMember['lost'] = {};
 
 interface HostTable {
+  /** The namespace that holds the host. */
+  readonly holder: string;
   /** Sorted by age. */
   readonly members: readonly HostMember[];
 }
@@ -61,13 +70,14 @@ export const hostTableCell: CellKind<HostTable> = {
   compute(key, read) {
     const claims = Array.from(servedMembers(read, key), ([, claim]) => claim);
     const allowed = claims.filter(permitted(read, key));
-    const holder = namespaceOf(allowed[0]);
-    const served = bounded(allowed, maxMembers, (claim) => namespaceOf(claim) === holder);
+    const holder = holderOf(read, key);
+    const served = bounded(allowed, maxMembers, (claim) => namespaceOf(claim) === holder.namespace);
     const secured = read.get(ingressPortCell, 'https') === null ? noNamespaces : namespacesWithTls(read, key, served);
     const taken = new Map<string, string>();
     let fallback: string | null = null;
-    const shares = nginxShares(read, key, served);
-    const guards = served.filter(({ nginx }) => nginx?.settings.some(({ protects }) => protects) === true);
+    const shares = nginxShares(read, key, served, holder);
+    const guards = served.filter(protectsHost);
+    const securedMember = served.find((claim) => claim.redirect && secured.get(namespaceOf(claim)) === '');
     const members = served.map((claim, index): HostMember => {
       const lost: Record<string, string> = {};
       for (const { at, key: path, only } of claim.places) {
@@ -82,7 +92,7 @@ export const hostTableCell: CellKind<HostTable> = {
       // Each reason to redirect is `` if it is certain, or the placeholder of an unread certificate. A certain one sorts first.
       const reasons = [
         claim.forcesRedirect === true ? '' : undefined,
-        secured.get(namespaceOf(served[0])),
+        secured.get(holder.namespace),
         secured.get(namespaceOf(claim)),
       ];
       const [placeholder] = reasons.filter((one) => one !== undefined).toSorted();
@@ -92,6 +102,7 @@ export const hostTableCell: CellKind<HostTable> = {
         id,
         redirect,
         ...(redirect && placeholder !== '' && { redirectPlaceholder: placeholder }),
+        ...(claim.redirect && !redirect && securedMember !== undefined && { securedGuest: securedMember.id }),
         secrets,
         lost: Object.keys(lost).length === 0 ? nothingLost : lost,
         fallbackLost,
@@ -99,11 +110,10 @@ export const hostTableCell: CellKind<HostTable> = {
         nginx: shares[index],
       };
       if (guards.length === 0 || memberOrigin(id).kind === 'Ingress') return member;
-      // A newer Ingress in another namespace must not be able to close the route.
-      const guard = guards.find((one) => namespaceOf(one) === namespaceOf(claim) || served.indexOf(one) < index);
-      return guard === undefined ? member : { ...member, guard: guard.id };
+      const dated = guards.map((one) => ({ id: one.id, isOlder: served.indexOf(one) < index }));
+      return { ...member, guard: guardOf(holder, namespaceOf(claim), dated) };
     });
-    return { members };
+    return { holder: holder.namespace, members };
   },
 };
 
@@ -115,7 +125,7 @@ function bounded<T>(all: readonly T[], max: number, isOwn: (one: T) => boolean):
 }
 
 /**
- * Namespaces whose paths are redirected to TLS. The oldest Ingress decides for all namespaces. Other Ingresses decide
+ * Namespaces whose paths are redirected to TLS. The holder decides for all namespaces. Guests decide
  * only for their own, so that they cannot redirect another namespace's clients to their certificate. The value is ``, or the
  * placeholder of an unread certificate that decides it.
  */
@@ -136,8 +146,8 @@ function namespacesWithTls(
 
 const noNamespaces: ReadonlyMap<string, string> = new Map();
 
-function namespaceOf(claim: IngressHostClaim | undefined): string {
-  return claim?.id.slice(0, claim.id.indexOf('/')) ?? '';
+function namespaceOf({ id }: { readonly id: string }): string {
+  return memberNamespace(id);
 }
 
 /** Removes challenges of Ingresses that may not answer them (challenges.ts). Other claims are not filtered. */
@@ -182,13 +192,15 @@ export const ingressOwnerCell: CellKind<Output> = {
   level: levels.routes,
   same: sameOutput,
   compute(key, read) {
-    const { members } = read.get(hostTableCell, key);
+    const table = read.get(hostTableCell, key);
+    const { holder, members } = table;
     const challenged = challengedHost(key);
     const host = hostOfKey(key);
     const sources = members.map(({ id }) => sourceOf(id));
     const [first, ...others] = sources;
     if (first === undefined) return { units: [], diagnostics: [] };
-    const certificates = certificatesOf(read, host, members);
+    const certificates = certificatesOf(read, host, table);
+    const hasGuests = challenged === null && members.some((member) => namespaceOf(member) !== holder);
     const rules = members.map(({ id }) => (challenged === null ? ruleName(id, key) : challengeName(id, host)));
     const redirects = challenged === null && members.some(({ redirect }) => redirect);
     const redirecting = redirects
@@ -196,7 +208,7 @@ export const ingressOwnerCell: CellKind<Output> = {
           redirect ? redirectName(id, host) + redirectPlaceholder : (rules[at] ?? ''),
         )
       : rules;
-    const { tls, diagnostics } = tlsOf(read, host, members);
+    const tls = members[0]?.nginx?.tls === true ? read.get(hostTlsCell, key).tls : undefined;
     const precedence = { rank: 1, createdAt: '', key: host };
     const ports = isPrivateKey(key) ? (['private'] as const) : (['http', 'https'] as const);
     const units = ports.flatMap((port) => {
@@ -206,13 +218,14 @@ export const ingressOwnerCell: CellKind<Output> = {
       if (members[0]?.nginx !== undefined) Object.assign(content, { normalizesPaths: true }, members[0].nginx.balancer);
       if (challenged !== null) content.challenges = true;
       else if (port === 'https') content.certificates = certificates;
+      if (port === 'https' && hasGuests) content.certifiers = certifiersOf(read, host, members);
       if (port === 'https' && tls !== undefined) content.tls = tls;
       const name = unitName('owner', 'Ingress', port, `${host}${challenged === null ? '' : '/challenges'}`);
       const owner = emit('owner', name, content, [first, ...others]);
       return [members[0]?.nginx?.partlyProtected === false ? withPlainOwner(owner) : owner];
     });
     const closed = members.flatMap((member) => closedRule(member, host));
-    return { units: units.concat(closed), diagnostics: fitted(diagnostics) };
+    return { units: units.concat(closed), diagnostics: noFindings };
   },
 };
 
@@ -246,17 +259,31 @@ function sourceOf(id: string): Source {
   return { origin: memberOrigin(id), inputs: digest(id) };
 }
 
-function tlsOf(read: Reader, host: string, members: readonly HostMember[]): HostTlsReading {
-  if (!members.some(({ nginx }) => nginx?.tls === true)) return { tls: undefined, diagnostics: [] };
-  const ingresses = members.map(({ id }) => id);
-  return hostTlsOf(read, host, ingresses);
+/** Only read for hosts where an Ingress has TLS settings. Key: as for the claims. */
+const hostTlsCell: CellKind<HostTlsReading> = {
+  name: 'ingress-host-tls',
+  level: levels.servers,
+  same: sameValue,
+  compute(key, read) {
+    const { holder, members } = read.get(hostTableCell, key);
+    const ingresses = members.map(({ id }) => id);
+    return hostTlsOf(read, hostOfKey(key), holder, ingresses);
+  },
+};
+
+/** What a member must be told about the TLS of its host: settings that do not apply, and a redirect that it lacks. */
+export function hostTlsFindings(read: Reader, key: string, member: HostMember, { object, path }: Place): Diagnostic[] {
+  const all = member.nginx?.tls === true ? read.get(hostTlsCell, key).diagnostics : [];
+  const own = all.filter((finding) => memberId(finding.object) === member.id);
+  if (member.securedGuest === undefined) return own;
+  const message = `${memberTitle(member.securedGuest)} has TLS for ${hostOfKey(key)}, but its namespace does not hold the host, so plain HTTP requests for these paths are not redirected to HTTPS; list the host under \`tls\` here, or in the namespace that holds it`;
+  return [...own, diagnostic('HostConflict', object, path, message)];
 }
 
-function certificatesOf(read: Reader, host: string, members: readonly HostMember[]): string[] {
+function certificatesOf(read: Reader, host: string, { holder, members }: HostTable): string[] {
   const secrets = new Set(members.flatMap((member) => member.secrets));
   const carried = [...secrets].filter((secret) => read.get(secretCarrierCell, secret) === host);
-  const holder = `${members[0]?.id.split('/')[0]}/`;
-  return bounded(carried, maxCertificates, (secret) => secret.startsWith(holder))
+  return bounded(carried, maxCertificates, (secret) => secret.startsWith(`${holder}/`))
     .toSorted()
     .map((secret) => {
       read.hold(certificateCell, secret);

@@ -29,7 +29,16 @@ import { anyHost, challengeKey, hostMatches, type HostPath, hostsOfIngress } fro
 import { servedCell } from './class.ts';
 import { withForeignProtections } from './foreign.ts';
 import { competingRoutes } from './hooks.ts';
-import { challengeName, type HostMember, hostShareCell, maxMembers, namesOf, redirectName, ruleName } from './hosts.ts';
+import {
+  challengeName,
+  type HostMember,
+  hostShareCell,
+  hostTlsFindings,
+  maxMembers,
+  namesOf,
+  redirectName,
+  ruleName,
+} from './hosts.ts';
 import { ingressPortCell } from './listeners.ts';
 import { memberOrigin, memberTitle } from './member-id.ts';
 import { canaryFindings } from '../nginx/compile/canary.ts';
@@ -114,6 +123,7 @@ function compileIngress(
     rules.push(...ruleUnits(read, parsed, { host, share, cover, ...made }));
     diagnostics.push(...conflicts(read, parsed, share, { host, paths }), ...serverFindings(read, parsed, host));
     diagnostics.push(...routeFindings(read, parsed, host, kept));
+    diagnostics.push(...hostTlsFindings(read, host, share, { object: source.origin, path: 'spec.rules' }));
     if (own.length > 0 || (spec.nginx !== null && refusesRequests(spec.nginx)))
       diagnostics.push(
         ...read.provided(competingRoutes).flatMap((routes) => routes.bypassFindings(read, source.origin, host)),

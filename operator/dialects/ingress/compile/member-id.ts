@@ -12,6 +12,10 @@ export function memberOrigin(id: string): Origin {
   return { kind, namespace, name };
 }
 
+export function memberNamespace(id: string): string {
+  return id.slice(0, id.indexOf('/'));
+}
+
 /** For messages: `Ingress shop/web`. */
 export function memberTitle(id: string): string {
   return titleOf(memberOrigin(id));

@@ -8,10 +8,19 @@ import { serverBefore } from '#operator/compile/routes/hosts.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { hostRefusal } from '#operator/compile/tenancy/hosts.ts';
 import { anyHost, hostMatches } from './claims.ts';
-import { type HostMember, hostShareCell, maxMembers, namesOf, redirectName, ruleName } from './hosts.ts';
+import { guardFinding } from './holder.ts';
+import {
+  type HostMember,
+  hostShareCell,
+  hostTlsFindings,
+  maxMembers,
+  namesOf,
+  redirectName,
+  ruleName,
+} from './hosts.ts';
 import { type IngressPort, ingressPortCell } from './listeners.ts';
 import { type MemberHost, type RouteMember, tableKey } from './member-claims.ts';
-import { memberId, memberTitle } from './member-id.ts';
+import { memberId } from './member-id.ts';
 import { ingressOptions } from './options.ts';
 
 export interface HostShare {
@@ -58,10 +67,9 @@ export function shareOf(read: Reader, { origin, createdAt }: RouteMember, entry:
       diagnostics.push(diagnostic('PortSettingConflict', origin, field, message));
     }
   }
-  if (share.guard !== undefined) {
-    const message = `${memberTitle(share.guard)} protects all of ${text} with annotations that only apply to Ingresses, so this route answers 503; use another host`;
-    diagnostics.push(diagnostic('ForeignProtection', origin, field, message));
-  }
+  const place = { object: origin, path: field };
+  if (share.guard !== undefined) diagnostics.push(guardFinding(share.guard, text, place));
+  diagnostics.push(...hostTlsFindings(read, tableKey(entry), share, place));
   return { share, diagnostics, taken };
 }
 
@@ -77,7 +85,7 @@ export function memberRules(
 ): CompiledUnit[] {
   const key = tableKey(entry);
   const hosts = namesOf(entry.host, share);
-  const served = paths.map((path) => (share.guard === undefined ? path : { ...path, pipeline: null }));
+  const served = paths.map((path) => (share.guard?.closes === true ? { ...path, pipeline: null } : path));
   const rule = emit('rule', ruleName(share.id, key), { hosts, ipFilter: null, paths: served }, [source]);
   if (!share.redirect) return [rule];
   const redirect = { status: 308, port: read.get(ingressOptions, '').publicHttps } as const;

@@ -13,7 +13,7 @@ import { isServed } from './class.ts';
 import { memberOrigin } from './member-id.ts';
 import { mayHave } from '#operator/compile/tenancy/hosts.ts';
 
-export interface Holder {
+export interface DatedMember {
   readonly createdAt: string;
   /** See member-id.ts. */
   readonly name: string;
@@ -39,7 +39,7 @@ function createdAtOf(member: string): string {
   return member.slice(0, member.indexOf(' '));
 }
 
-export function oldestOf(read: Reader, key: string): Holder | null {
+export function oldestOf(read: Reader, key: string): DatedMember | null {
   for (const [member, { id }] of servedMembers(read, key)) {
     return { createdAt: createdAtOf(member), name: id };
   }

@@ -113,16 +113,13 @@ describe('the certificate of a host', () => {
     expect(names('evil')).toEqual(['*.a.io', 'evil.a.io']);
   });
 
-  it('is not supplied by another namespace, with or without a rule, even if the host has none', () => {
-    const tls = [{ hosts: ['a.io'], secretName: 'evil-tls' }];
-    const own = ingress('a', 2, ['a.io'], []);
-    for (const squatter of [ingress('evil', 1, ['evil.io'], tls), ingress('evil', 3, ['a.io', 'evil.io'], tls)]) {
-      const { names, messages } = compiled(squatter, own, secret('evil', 'a.io'));
-      expect(names('evil')).toEqual([]);
-      expect(messages('evil')).toEqual([
-        'spec.tls[0].secretName: a.io belongs to another namespace, so clients do not get this certificate there',
-      ]);
-    }
+  it('is not supplied by another namespace without a rule, even if the host has none', () => {
+    const squatter = ingress('evil', 1, ['evil.io'], [{ hosts: ['a.io'], secretName: 'evil-tls' }]);
+    const { names, messages } = compiled(squatter, ingress('a', 2, ['a.io'], []), secret('evil', 'a.io'));
+    expect(names('evil')).toEqual([]);
+    expect(messages('evil')).toEqual([
+      'spec.tls[0].secretName: a.io belongs to another namespace, so clients do not get this certificate there',
+    ]);
   });
 
   it('comes from an Ingress without a rule for the host, unless an Ingress with a rule has one', () => {

@@ -1,8 +1,10 @@
-// Certificates of Ingresses, from Secrets in their namespace. Each Secret has one certificate unit. If several Ingresses
-// have a TLS entry for the same host, the oldest has precedence, and those with a rule for the host go before others. If an
-// Ingress has a rule for a host, only certificates from its namespace are used: another namespace could provide an invalid
-// one, which clients would reject although the default certificate may be valid. Only one owner unit lists the certificate,
-// because thousands of hosts may share it.
+// Certificates of Ingresses, from Secrets in their namespace. Each Secret has one certificate unit. If several Ingresses of a
+// namespace have a TLS entry for the same host, the oldest has precedence, and those with a rule for the host go before others.
+// Only one owner unit lists the certificate, because thousands of hosts may share it.
+//
+// A host gets the certificate of its holder (holder.ts). A guest's certificate serves only if clients would otherwise get none
+// that is valid for the host: a guest could provide a self-signed one, which clients would reject. A namespace without a rule
+// for the host never provides its certificate, unless no namespace has such a rule.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -11,10 +13,11 @@ import { type Place, defaultSecret } from '#operator/compile/engine/inputs.ts';
 import { defaultCertificateFindings } from '#operator/compile/listeners/default-certificate.ts';
 import { coversHost, secretFault, secretNamesCell } from '#operator/compile/listeners/secret-pairs.ts';
 import { isUnopposed } from '#operator/compile/tenancy/hosts.ts';
-import { secretUses, tlsHostClaims } from './claims.ts';
+import { secretUses, type TlsHostClaim, tlsHostClaims } from './claims.ts';
 import { isServed } from './class.ts';
-import { memberOrigin, memberTitle } from './member-id.ts';
-import { oldestOf } from './order.ts';
+import { holderFirst, holderOf } from './holder.ts';
+import { memberNamespace, memberOrigin, memberTitle } from './member-id.ts';
+import { servedMembers } from './order.ts';
 import { wildcardOf } from './tls-hosts.ts';
 import { certificatePlaceholder } from '#operator/compile/unread.ts';
 import { about } from '#operator/compile/tenancy/references.ts';
@@ -25,20 +28,63 @@ const tlsHostCell: CellKind<string> = {
   level: levels.hosts,
   same: (before, after) => before === after,
   compute(host, read) {
-    let unruled = '';
-    const holder = oldestOf(read, host)?.name;
-    for (const [member, { id, secret: named, ruled }] of read.get(tlsHostClaims, host)?.entries() ?? []) {
-      if (!isServed(read, id)) continue;
-      if (holder !== undefined && namespaceOf(holder) !== namespaceOf(id)) continue;
-      if (isForeign(read, host, { id, member })) continue;
-      const secret = typeof named === 'string' ? named : named.find((one) => isValidFor(read, one, host));
-      if (secret === undefined) continue;
-      if (ruled) return `${id} ${secret}`;
-      if (unruled === '') unruled = `${id} ${secret}`;
-    }
-    return unruled;
+    const holder = holderOf(read, host);
+    const offers = holderFirst(holder, offersFor(read, host));
+    const ruling = new Set(Array.from(servedMembers(read, host), ([, { id }]) => memberNamespace(id)));
+    const own = preferred(offers.filter(({ id }) => memberNamespace(id) === holder.namespace));
+    const chosen =
+      ruling.size === 0 ? (own ?? preferred(offers)) : (guestOffer(read, host, { offers, own, ruling }) ?? own);
+    return chosen === undefined ? '' : `${chosen.id} ${chosen.secret}`;
   },
 };
+
+/** A Secret that a TLS entry names for a host. */
+interface Offer extends TlsHostClaim {
+  readonly secret: string;
+}
+
+/** Sorted by age. */
+function offersFor(read: Reader, host: string): Offer[] {
+  return [...(read.get(tlsHostClaims, host)?.entries() ?? [])].flatMap(([member, { id, secret: named, ruled }]) => {
+    if (!isServed(read, id) || isForeign(read, host, { id, member })) return [];
+    const secret = typeof named === 'string' ? named : named.find((one) => isValidFor(read, one, host));
+    return secret === undefined ? [] : [{ id, secret, ruled }];
+  });
+}
+
+function preferred(offers: readonly Offer[]): Offer | undefined {
+  return offers.find(({ ruled }) => ruled) ?? offers[0];
+}
+
+interface SharedOffers {
+  readonly offers: readonly Offer[];
+  /** The holder's offer. */
+  readonly own: Offer | undefined;
+  /** The namespaces with a rule for the host. */
+  readonly ruling: ReadonlySet<string>;
+}
+
+/** A guest's valid certificate, if the one that clients would get instead is not valid for the host. */
+function guestOffer(read: Reader, host: string, { offers, own, ruling }: SharedOffers): Offer | undefined {
+  const holder = memberNamespace(own?.id ?? '');
+  const guests = offers.filter(({ id }) => memberNamespace(id) !== holder && ruling.has(memberNamespace(id)));
+  if (guests.length === 0) return undefined;
+  const isOwnUsable = own !== undefined && 'names' in read.get(secretNamesCell, own.secret);
+  if (isOwnUsable ? isValidFor(read, own.secret, host) : isDefaultValidFor(read, host)) return undefined;
+  return preferred(guests.filter(({ secret }) => isValidFor(read, secret, host)));
+}
+
+/**
+ * The namespaces whose certificates proxies may use for a host, in order of precedence. Proxies also know certificates
+ * that no TLS entry names for the host, such as wildcards and those from ACME, and they know which have expired.
+ * `members` are sorted by age.
+ */
+export function certifiersOf(read: Reader, host: string, members: readonly { readonly id: string }[]): string[] {
+  const holder = holderOf(read, host);
+  const namespaces = new Set([holder.namespace, ...holderFirst(holder, members).map(({ id }) => memberNamespace(id))]);
+  const usesDefault = isDefaultValidFor(read, host) && read.get(tlsHostCell, host) === '';
+  return usesDefault ? [holder.namespace] : [...namespaces];
+}
 
 /**
  * Whether another tenant holds the host, with an object of any kind. Wildcards are exempt, because a wildcard
@@ -51,7 +97,10 @@ function isForeign(read: Reader, host: string, { id, member }: { id: string; mem
 
 /** For a host without a TLS entry: whether a certificate of the Ingress, or the default one, is valid for it. */
 export function hasCertificate(read: Reader, id: string, host: string): boolean {
-  if (read.get(tlsHostCell, host).startsWith(`${id} `)) return true;
+  return read.get(tlsHostCell, host).startsWith(`${id} `) || isDefaultValidFor(read, host);
+}
+
+function isDefaultValidFor(read: Reader, host: string): boolean {
   const defaultCertificate = read.get(defaultSecret, '');
   return defaultCertificate !== null && isValidFor(read, defaultCertificate, host);
 }
@@ -72,14 +121,10 @@ function isValidFor(read: Reader, secret: string, host: string): boolean {
   return 'names' in reading && coversHost(reading.names, host);
 }
 
-function namespaceOf(id: string): string {
-  return id.slice(0, id.indexOf('/'));
-}
-
 interface SecretUseState {
   /** Hosts for which the certificate is served. */
   readonly names: readonly string[];
-  /** Hosts and wildcards for which another Secret of the same namespace takes precedence. */
+  /** Hosts and wildcards for which another Secret takes precedence. */
   readonly fallbackNames: readonly string[];
   /** Host whose owner lists the unit. Null if the certificate is not used. */
   readonly carrier: string | null;
@@ -100,7 +145,7 @@ export const secretUseCell: CellKind<SecretUseState> = {
       for (const host of use.hosts) {
         const [id = '', chosen] = read.get(tlsHostCell, host).split(' ');
         if (id === use.id && chosen === secret) names.add(host);
-        else if (chosen !== secret && namespaceOf(id) === namespaceOf(use.id)) fallbackNames.add(host);
+        else if (chosen !== secret && id !== '') fallbackNames.add(host);
       }
     }
     // A wildcard certificate can also stand in for the hosts of other entries. The unit only keeps the names that it covers.

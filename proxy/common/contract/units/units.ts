@@ -153,6 +153,11 @@ const ownerContent = z.strictObject({
   keepsHosts: z.literal(true).optional().meta({ since: 14, protects: true }),
   /** For a merged owner: a listener without an exact hostname supplies certificates for its hosts only from these namespaces. */
   certificateNamespaces: strings.optional().meta({ since: 16 }),
+  /**
+   * For a host that namespaces share: those whose certificates may serve it, beginning with its holder. Without the
+   * field, that is only the namespace of the first rule.
+   */
+  certifiers: strings.optional().meta({ since: 25 }),
   /** Hostnames of a Gateway's listeners on this TLS port: `a.io`, `*.a.io` or `` (router/hosts/host-table.ts). */
   serverNames: strings.optional().meta({ since: 14 }),
   /** For an owner without rules: the pipelines whose error pages cover requests for these hostnames that have no route. */

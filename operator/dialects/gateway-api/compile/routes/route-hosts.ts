@@ -8,6 +8,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { lostByAge } from '#operator/compile/routes/age-warnings.ts';
 import { serverBefore } from '#operator/compile/routes/hosts.ts';
 import { anyHost } from '#operator/dialects/ingress/compile/claims.ts';
+import { guardFinding, guardOf, holderOf, protectsHost } from '#operator/dialects/ingress/compile/holder.ts';
 import { ingressPortCell } from '#operator/dialects/ingress/compile/listeners.ts';
 import { memberOrigin, memberTitle } from '#operator/dialects/ingress/compile/member-id.ts';
 import { servedMembers } from '#operator/dialects/ingress/compile/order.ts';
@@ -115,14 +116,12 @@ function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'>
   const { route, origin, hostname } = hosted;
   const order = seniority(origin, route.createdAt);
   const taken = new Map<string, string>();
-  let guard: string | null = null;
-  const members = [...servedMembers(read, hostname === '' ? anyHost : hostname)];
-  for (const [member, { id, places, nginx }] of members) {
-    const other = memberOrigin(id);
-    const isOlder = seniority(other, member.slice(0, member.indexOf(' '))) < order;
-    // A newer Ingress in another namespace must not be able to close the route.
-    const counts = isOlder || other.namespace === origin.namespace;
-    if (counts && nginx?.settings.some(({ protects }) => protects) === true) guard ??= id;
+  const host = hostname === '' ? anyHost : hostname;
+  const members = Array.from(servedMembers(read, host), ([member, claim]) => ({
+    ...claim,
+    isOlder: seniority(memberOrigin(claim.id), member.slice(0, member.indexOf(' '))) < order,
+  }));
+  for (const { id, places, isOlder } of members) {
     for (const { key, only } of isOlder ? places : []) {
       const same = only === undefined ? pathKey(key) : `${pathKey(key)}\n${only}`;
       if (!taken.has(same)) taken.set(same, id);
@@ -139,17 +138,24 @@ function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'>
       ...lostByAge(read, diagnostic('PathConflict', origin, match.field, message), memberOrigin(winner)),
     );
   }
-  if (guard !== null) {
-    const message = `${memberTitle(guard)} protects all of ${describeHostname(hostname)} with annotations that only apply to Ingresses, so this route answers 503; use another hostname`;
-    diagnostics.push(diagnostic('ForeignProtection', origin, fieldOf(hosted), message));
+  const holder = holderOf(read, host);
+  // Without a record, the oldest object holds the host, and that may be this route.
+  const isOldest = !holder.isRecorded && members[0]?.isOlder !== true;
+  const guard = guardOf(
+    isOldest ? { ...holder, namespace: origin.namespace } : holder,
+    origin.namespace,
+    members.filter(protectsHost),
+  );
+  if (guard !== undefined) {
+    diagnostics.push(guardFinding(guard, describeHostname(hostname), { object: origin, path: fieldOf(hosted) }));
   }
-  const claims = members.map(([, claim]) => claim);
-  const bypasses = guard === null ? bypassesOf(route, claims, yielding) : [];
+  const closed = guard?.closes === true;
+  const bypasses = closed ? [] : bypassesOf(route, members, yielding);
   for (const { field, ingress, path } of bypasses) {
     const message = `Ingress ${ingress} restricts access to ${path} of ${describeHostname(hostname)}, but not for the requests that this match takes from it; unless they are public, add an \`ExtensionRef\` to a Pipeline that checks them`;
     diagnostics.push(diagnostic('ProtectionBypassed', origin, field, message));
   }
-  return { yielding, closed: guard !== null, diagnostics, bypasses };
+  return { yielding, closed, diagnostics, bypasses };
 }
 
 function fieldOf({ route, hostname }: Hosted<AnyRoute>): string {

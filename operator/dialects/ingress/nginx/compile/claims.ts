@@ -21,6 +21,10 @@ export interface NginxClaim {
   readonly restricts: boolean;
   /** A snippet may rewrite a path into that of another Ingress. */
   readonly reroutes: boolean;
+  /** See answersAll(). Also set for the redirect of a `www` name. */
+  readonly answersAll: boolean;
+  /** See answersAtRoot(). */
+  readonly answersAtRoot: boolean;
   /** `secret`: the Ingress has `proxy-ssl-secret`. `bare`: it uses TLS to its backends without that annotation. */
   readonly backendTls: 'secret' | 'bare' | 'none';
   readonly balancer: BalancerSettings;
@@ -40,6 +44,8 @@ export function nginxClaim(
     needsAnnotations: needsAnnotations(translation),
     restricts: refusesRequests(translation),
     reroutes: reroutes(route.snippets),
+    answersAll: answersAll(translation) || www !== null,
+    answersAtRoot: answersAtRoot(translation),
     backendTls: backendTlsOf(translation),
     balancer: route.balancer,
     aliases: www === null ? route.aliases : [...route.aliases, www],
@@ -54,6 +60,18 @@ export function nginxClaim(
 /** It restricts access, or is closed because a restriction is invalid. */
 export function refusesRequests({ closed, route }: Translation): boolean {
   return closed || restricts(route);
+}
+
+/** The route also handles requests for the host that no path matches. */
+export function answersAll({ route }: Translation): boolean {
+  return route.serverSteps.length + route.clientSteps.length > 0 || route.snippets?.servesHost === true;
+}
+
+/** If a host has no `/` path, ingress-nginx adds one with the annotations of the oldest Ingress and no backend. */
+export function answersAtRoot({ route: { redirect, snippets }, isNginxClass }: Translation): boolean {
+  if (!isNginxClass) return false;
+  const responds = snippets?.main.script.some((step) => step.do.some(({ respond }) => respond !== undefined));
+  return redirect !== null || responds === true;
 }
 
 function backendTlsOf({ route, configured, isNginxClass }: Translation): NginxClaim['backendTls'] {

@@ -16,7 +16,7 @@ function compiled(documents: Documents, enabled = '') {
   const { upserts, diagnostics } = compile(objects, { portMode: 'files', ingress: { ...ingressOfFiles, nginx } });
   return {
     passes: upserts.some(({ unit }) => unit.kind === 'owner' && unit.content.tls?.passthrough !== undefined),
-    messages: JSON.stringify([...diagnostics.values()]),
+    messages: JSON.stringify([...diagnostics].filter(([key]) => key.startsWith('Ingress/'))),
   };
 }
 

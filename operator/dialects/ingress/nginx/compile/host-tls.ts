@@ -1,5 +1,5 @@
 // TLS settings of a host, from annotations of ingress-nginx. They affect every client of the host, so only the namespace that
-// has the host can set them. Within it, the oldest Ingress that states a setting decides.
+// holds the host can set them. Within that namespace, the oldest Ingress that states a setting decides.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
@@ -39,14 +39,13 @@ export interface HostTlsReading {
   readonly diagnostics: readonly Diagnostic[];
 }
 
-/** `ingresses`: ids of the members, sorted by age. */
-export function hostTlsOf(read: Reader, host: string, ingresses: readonly string[]): HostTlsReading {
+/** `holder`: the namespace that holds the host. `ingresses`: ids of the members, sorted by age. */
+export function hostTlsOf(read: Reader, host: string, holder: string, ingresses: readonly string[]): HostTlsReading {
   const members = ingresses.map((ingress) => memberOf(read, host, ingress));
   if (read.get(portVerifiesClientsCell, '')) {
     const why = 'the HTTPS port verifies client certificates for all hosts; move that setting to another port';
     return { tls: undefined, diagnostics: members.flatMap((member) => notApplied(member, undefined, why)) };
   }
-  const holder = members[0]?.origin.namespace;
   const own = members.filter(({ origin }) => origin.namespace === holder);
   const others = members.filter(({ origin }) => origin.namespace !== holder);
   const stating = (key: string): Member | undefined => own.find((member) => keysOf(member).includes(key));

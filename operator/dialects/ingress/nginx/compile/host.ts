@@ -1,5 +1,6 @@
 // What ingress-nginx decides for a whole host: whether paths are regular expressions, its aliases, its canaries, and
-// settings that the oldest Ingress sets for all. Settings are only inherited within a namespace.
+// settings that the oldest Ingress sets for all. Settings are only inherited within a namespace, and where namespaces share
+// a host, the oldest Ingress of its holder (compile/holder.ts) takes the place of the oldest Ingress.
 
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { hostTlsKeys } from '../annotations/groups/client-tls.ts';
@@ -15,7 +16,8 @@ import {
 } from '#operator/dialects/ingress/compile/claims.ts';
 import { servedCell } from '#operator/dialects/ingress/compile/class.ts';
 import type { ClaimedSetting } from './claims.ts';
-import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
+import { guardOf, holderFirst, type HostHolder } from '#operator/dialects/ingress/compile/holder.ts';
+import { memberNamespace, memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
 import { oldestOf } from '#operator/dialects/ingress/compile/order.ts';
 
 interface ForeignSetting {
@@ -30,10 +32,12 @@ export interface NginxShare {
   readonly partlyProtected: boolean;
   /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
   readonly hasRoot: boolean;
-  /** This Ingress configures TLS settings for the host. */
+  /** This Ingress is a guest's, and the holder answers the requests that no path matches. */
+  readonly yieldsUnmatched: boolean;
+  /** An Ingress configures TLS settings for the host. */
   readonly tls: boolean;
   /**
-   * How to treat requests from a load balancer that terminates TLS. The settings come from the host's oldest Ingress.
+   * How to treat requests from a load balancer that terminates TLS. The settings come from the holder's oldest Ingress.
    */
   readonly balancer: BalancerSettings;
   readonly aliases: readonly string[];
@@ -45,8 +49,10 @@ export interface NginxShare {
   readonly inherited: Annotations;
   /** Settings in which an older Ingress disagrees with this one. */
   readonly overruled: readonly ForeignSetting[];
-  /** Protections of another namespace, which do not apply here. `closes`: they are older than this Ingress. */
+  /** Protections of another namespace, which do not apply here. `closes`: this Ingress's paths answer 503. */
   readonly unreached: readonly (ForeignSetting & { readonly closes: boolean })[];
+  /** A member of another namespace that this Ingress's protection of the host neither covers nor closes; else ``. */
+  readonly unprotected: string;
   /** The Ingress whose `proxy-ssl-secret` ingress-nginx would also use for this one; else ``. */
   readonly backendTlsOf: string;
   /** `namespace/name` of the canary, by key of the path. */
@@ -54,21 +60,35 @@ export interface NginxShare {
 }
 
 /** One share for each of `claims`, which are sorted by age. Empty if the host does not involve ingress-nginx. */
-export function nginxShares(read: Reader, host: string, claims: readonly IngressHostClaim[]): readonly NginxShare[] {
+export function nginxShares(
+  read: Reader,
+  host: string,
+  claims: readonly IngressHostClaim[],
+  holder: HostHolder,
+): readonly NginxShare[] {
   const canaries = Array.from(read.get(canaryClaims, host)?.entries() ?? [], ([, claim]) => claim).filter(
     ({ id }) => read.get(servedCell, `Ingress/${id}`).served,
   );
   if (canaries.length === 0 && claims.every(({ nginx }) => nginx === undefined)) return [];
   const regexp = claims.some(({ nginx }) => nginx?.regexp === true);
   const partlyProtected = new Set(claims.map(({ nginx }) => nginx?.needsAnnotations === true)).size > 1;
-  const aliases = aliasesOf(read, host, claims);
+  const holders = claims.filter(({ id }) => memberNamespace(id) === holder.namespace);
+  const aliases = aliasesOf(read, host, holders);
   const settings = claims.flatMap(({ id, nginx }, age) =>
     (nginx?.settings ?? []).map((setting) => ({ ...setting, of: id, age })),
   );
+  const tls = settings.some(({ key }) => hostTlsKeys.has(key));
   const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.id ?? '';
-  // Requests that match no path must reach the locations of a newer Ingress's server snippet, if there is one.
-  const isRootFree = host !== anyHost && !settings.some(({ key, age }) => key === 'server-snippet' && age > 0);
-  return claims.map((claim, age): NginxShare => {
+  // Requests that match no path must reach the locations of another Ingress's server snippet, if there is one.
+  const isRootFree =
+    host !== anyHost && !settings.some(({ key, of }) => key === 'server-snippet' && of !== holders[0]?.id);
+  const root = isRootFree ? holders[0] : undefined;
+  const holderAnswersUnmatched =
+    root?.nginx?.answersAtRoot === true || holders.some(({ nginx }) => nginx?.answersAll === true);
+  const balancer = holderFirst(holder, claims)[0]?.nginx?.balancer ?? {};
+  const members = claims.map((claim, age) => ({ claim, ...settingsFor(claim, { age, holder }, settings) }));
+  const open = members.filter(({ unreached }) => unreached.length > 0 && !unreached.some(({ closes }) => closes));
+  return members.map(({ claim, ...hostSettings }, age): NginxShare => {
     const own = canaries.filter(({ id }) => isNeighbour(id, claim.id));
     const matched = claim.places.flatMap(({ key }) => {
       const canary = own.find(({ places }) => places.includes(key));
@@ -77,13 +97,15 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
     return {
       regexp,
       partlyProtected,
-      hasRoot: age === 0 && isRootFree,
-      tls: claim.nginx?.settings.some(({ key }) => hostTlsKeys.has(key)) === true,
-      balancer: claims[0]?.nginx?.balancer ?? {},
+      hasRoot: claim === root,
+      yieldsUnmatched: holderAnswersUnmatched && memberNamespace(claim.id) !== holder.namespace,
+      tls,
+      balancer,
       aliases,
       otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],
       lostAliases: claim.nginx?.aliases.filter((alias) => alias !== host && !aliases.includes(alias)) ?? [],
-      ...settingsFor(claim, age, settings),
+      ...hostSettings,
+      unprotected: open.find(({ unreached }) => unreached.some(({ of }) => of === claim.id))?.claim.id ?? '',
       backendTlsOf: claim.nginx?.backendTls === 'bare' ? withSecret : '',
       canaries: Object.fromEntries(matched),
     };
@@ -105,11 +127,11 @@ function otherPlaces(claims: readonly IngressHostClaim[], age: number): string[]
 
 const maxAliases = 512;
 
-/** The namespace that owns the host may give it aliases, unless those names are hosts in their own right. */
+/** The holder's Ingresses, in `claims`, may give the host aliases, unless those names are hosts in their own right. */
 function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim[]): string[] {
   if (hostMatches(host).length === 0) return [];
   const names = claims.flatMap(({ id, nginx }) => {
-    if (nginx === undefined || !isNeighbour(id, claims[0]?.id ?? '')) return [];
+    if (nginx === undefined) return [];
     const claimant = { object: memberOrigin(id), createdAt: youngest };
     return nginx.aliases.filter(
       (alias) => oldestOf(read, alias) === null && isUnopposed(read, claimant, hostMatches(alias)[0] ?? null),
@@ -123,7 +145,7 @@ const youngest = '9999-12-31T23:59:59Z';
 
 function settingsFor(
   { id, nginx }: IngressHostClaim,
-  age: number,
+  { age, holder }: { readonly age: number; readonly holder: HostHolder },
   all: readonly (ClaimedSetting & { readonly of: string; readonly age: number })[],
 ): Pick<NginxShare, 'inherited' | 'overruled' | 'unreached'> {
   const inherited: Record<string, string> = {};
@@ -132,8 +154,9 @@ function settingsFor(
   for (const [key, rivals] of Map.groupBy(all, (setting) => setting.key)) {
     const first = rivals.find(({ of }) => isNeighbour(of, id));
     if (first === undefined) {
-      const guard = rivals.find(({ protects }) => protects);
-      if (guard !== undefined) unreached.push({ key, of: guard.of, closes: guard.age < age });
+      const guards = rivals.filter(({ protects }) => protects).map((one) => ({ id: one.of, isOlder: one.age < age }));
+      const guard = guardOf(holder, memberNamespace(id), guards);
+      if (guard !== undefined) unreached.push({ key, of: guard.id, closes: guard.closes });
       continue;
     }
     const own = nginx?.settings.find((setting) => setting.key === key);

@@ -3,6 +3,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { nginxPrefix } from '../annotations/catalogue.ts';
 import type { Verdict } from '../annotations/keys.ts';
 import { translate, type Translation } from '../annotations/translate.ts';
@@ -13,7 +14,7 @@ import { findingOf, nginxPath } from '../annotations/select.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { anyHost, type HostPath, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
-import { wwwCounterpart } from './claims.ts';
+import { answersAll, answersAtRoot, wwwCounterpart } from './claims.ts';
 import type { NginxShare } from './host.ts';
 import { lookupFor } from './objects.ts';
 import { lastMatch, type PathReading, plainMatch, readPath } from './paths.ts';
@@ -21,7 +22,7 @@ import { type Canary, NginxPipelines, type Wanted } from './pipelines.ts';
 import { pathLocations } from './snippets.ts';
 import { needsAnnotations } from './substitutes.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
-import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
+import { memberOrigin, memberTitle } from '#operator/dialects/ingress/compile/member-id.ts';
 import { type Attachments, pipelineChain } from '#operator/dialects/ingress/compile/attached.ts';
 import { accessNeedsSnippets } from '../annotations/pipeline.ts';
 import { canaryObstacle } from './canary.ts';
@@ -67,7 +68,7 @@ export class NginxRoutes {
     const { spec } = this;
     const ignored = ignoredAnnotations(this.ingress.object?.annotations ?? {});
     const unreached = share.unreached.filter(({ key }) => !ignored.has(nginxPrefix + key));
-    this.report(shareFindings(host, { ...share, unreached }));
+    this.report(shareFindings(host, { ...share, unreached }, paths));
     const translation = this.translationFor(share, ignored);
     const { route } = translation;
     const closed = spec.closed || translation.closed || unreached.some((one) => one.closes);
@@ -115,7 +116,7 @@ export class NginxRoutes {
       const content = contentOf({ ...root, at: 'spec.defaultBackend', locations });
       contents.push(content);
       plain.push(content);
-    } else if (!contents.some(({ pathPrefix }) => pathPrefix === '/')) {
+    } else if (!share.yieldsUnmatched && !contents.some(({ pathPrefix }) => pathPrefix === '/')) {
       const root = { backend: null, path: '/' };
       if (share.hasRoot && answersAtRoot(translation)) {
         const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
@@ -169,18 +170,6 @@ export class NginxRoutes {
   }
 }
 
-/** The route also handles requests for the host that no path matches. */
-function answersAll({ route }: Translation): boolean {
-  return route.serverSteps.length + route.clientSteps.length > 0 || route.snippets?.servesHost === true;
-}
-
-/** If a host has no `/` path, ingress-nginx adds one with the annotations of the oldest Ingress and no backend. */
-function answersAtRoot({ route: { redirect, snippets }, isNginxClass }: Translation): boolean {
-  if (!isNginxClass) return false;
-  const responds = snippets?.main.script.some((step) => step.do.some(({ respond }) => respond !== undefined));
-  return redirect !== null || responds === true;
-}
-
 function isNotable({ verdict }: Verdict): boolean {
   return verdict === 'invalid' || verdict === 'differs';
 }
@@ -192,23 +181,36 @@ const lateLoginFinding: Finding = {
     'a snippet takes part in the login, so the attached filters run before the login, and must not trust the headers that it sets; to run it first, attach it as a `ForwardAuth` or `Validator`',
 };
 
-function shareFindings(host: string, { overruled, unreached, lostAliases, backendTlsOf }: NginxShare): Finding[] {
+/** Maximum number of paths or aliases in a message. */
+const maxShown = 8;
+
+function shareFindings(host: string, share: NginxShare, paths: readonly HostPath[]): Finding[] {
+  const { overruled, unreached, unprotected, lostAliases, backendTlsOf } = share;
   const findings = overruled.map(({ key, of }): Finding => {
     const message = `the older Ingress ${of} sets this differently for ${host}, and takes precedence; give both the same values`;
     return { code: 'AnnotationOverruled', path: nginxPath(key), message };
   });
   for (const { key, of, closes: isClosed } of unreached) {
-    const problem = `Ingress ${of} protects ${host} with \`${key}\`, which does not reach other namespaces`;
+    const listed =
+      someOf(
+        paths.map(({ path }) => path.path || '/'),
+        maxShown,
+      ).join(', ') || 'the default backend';
+    const problem = `Ingress ${of} protects ${host} with \`${key}\`, which does not reach other namespaces (here ${listed})`;
     const found = { path: ['spec', 'rules'], ...closing('paths', problem, '; set it here too') };
     findings.push(
       isClosed ? { code: 'ForeignProtection', ...found } : { code: 'AnnotationDiffers', ...withOtherEffect(found, '') },
     );
+  }
+  if (unprotected !== '') {
+    const message = `this Ingress protects ${host}, but ${memberTitle(unprotected)} is in another namespace, and its paths are served without that protection; set the same there`;
+    findings.push({ code: 'AnnotationDiffers', path: ['spec', 'rules'], message });
   }
   if (backendTlsOf !== '') {
     const message = `ingress-nginx applies \`proxy-ssl-*\` of Ingress ${backendTlsOf} to all of ${host}; here these backends are not verified and get no client certificate, so set the annotations on this Ingress too`;
     findings.push({ code: 'AnnotationDiffers', path: ['spec', 'rules'], message });
   }
   if (lostAliases.length === 0) return findings;
-  const message = `${lostAliases.slice(0, 8).join(', ')} cannot be an alias of ${host}, because it is a host of its own or one of the two belongs to another namespace; remove the alias`;
+  const message = `${lostAliases.slice(0, maxShown).join(', ')} cannot be an alias of ${host}, because it is a host of its own or one of the two belongs to another namespace; remove the alias`;
   return [...findings, { code: 'AnnotationOverruled', path: ['metadata', 'annotations'], message }];
 }
