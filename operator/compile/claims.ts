@@ -6,7 +6,7 @@ import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts'
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { defaultCertificateOf } from './listeners/certificates.ts';
 import type { Output } from './engine/emit.ts';
-import { referenceGrants } from './tenancy/grants.ts';
+import { receivedGrants, referenceGrants } from './tenancy/grants.ts';
 import type { CellKind, Graph, InputKind } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
 import { hostKeysOf, precedenceOf, precedenceText } from './routes/hosts.ts';
@@ -106,6 +106,9 @@ function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Claim[] {
   if (object.kind === 'BackendPolicy') claimTargets(object, source, add);
   if (object.kind === 'ReferenceGrant') {
     add(referenceGrants, { key: object.namespace, member: object.name, value: object.spec });
+    const { namespace, name, spec } = object;
+    for (const key of new Set(spec.from.map((each) => each.namespace)))
+      add(receivedGrants, { key, member: `${namespace}/${name}`, value: { ...spec, namespace } });
   }
   const context = { add, source, tenancy, options };
   for (const each of hooks) each.claims?.(object, context);

@@ -5,6 +5,7 @@ import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import type { TunnelEnd } from '#proxy/protocols/http/server-context.ts';
 import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import type { Log } from '#proxy/common/process/log.ts';
 import type { AddressSlots } from './address-slots.ts';
 import type { ClientSlots } from './client-slots.ts';
 import type { Backlog } from './overload/backlog.ts';
@@ -54,6 +55,8 @@ export interface ListenerOptions {
   /** Without it, every TLS handshake begins at once. */
   readonly handshakes?: HandshakeScheduler | undefined;
   readonly stats?: Int32Array;
+  /** For the connections that end because their client certificate is no longer trusted. */
+  readonly log?: Pick<Log, 'info'>;
   /** The thread was out of memory for clients and closed a connection with a slow request head. */
   readonly onHeadDropped?: () => void;
   /** The thread was out of memory for clients and disconnected a client that had stopped reading its response. */

@@ -20,8 +20,9 @@ import type { ListenerOptions } from './listener-options.ts';
 import { MemorySweep } from './memory-sweep.ts';
 import type { HandshakeSteps } from './overload/handshake-scheduler.ts';
 import { StreamConnection, type StreamRoute } from './stream-connection.ts';
+import { CertifiedConnections, isLasting } from './tls/certified-connections.ts';
 import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
-import { limitsOf, policyOf } from './port-policy.ts';
+import { limitsOf, policyOf, transportPolicyOf } from './port-policy.ts';
 import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
 import type { ProxyHeaderAddresses } from './proxy-header.ts';
 import { RawConnection, type RawService } from './raw-connection.ts';
@@ -72,9 +73,9 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   /** The TLS routes of sockets that are relayed as plain TCP after their handshake. */
   private readonly terminating = new WeakMap<Socket, StreamRoute>();
   private accepting = true;
-  /** The policy that open connections were accepted under. If it changes, they close after their next response. */
-  private policy: string;
+  private content: ListenerContent;
   readonly open = new Set<ServedConnection>();
+  private readonly certified: CertifiedConnections;
   private readonly admission: Admission;
   private readonly memory: MemorySweep;
   private onEmpty: (() => void) | null = null;
@@ -85,7 +86,9 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     this.handshakeTimeout = Math.min(maxHandshakeMs, limits.headerTimeout);
     this.mesh = new MeshAcceptor(options.tls, this);
     this.mesh.mode = content.meshTls;
-    this.policy = policyOf(content);
+    this.content = content;
+    // A service logs the connections that it closes.
+    this.certified = new CertifiedConnections(this.open, options.serviceOf?.(content) ? undefined : options.log);
     this.admission = new Admission(options, this);
     this.counters = this.admission.counters;
     this.memory = new MemorySweep(this.open, options);
@@ -118,17 +121,8 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   }
 
   update(content: ListenerContent): void {
-    const policy = policyOf(content);
-    if (policy !== this.policy) {
-      // The policy for clients has changed, so no connection may continue under the old policy.
-      this.policy = policy;
-      this.context.closing = true;
-      this.closeGracefully();
-      for (const connection of this.open) if (connection instanceof StreamConnection) connection.leaveTunnel('route');
-      this.context = this.contextFor(content);
-      this.acceptor?.dispose();
-      this.acceptor = null;
-    }
+    if (policyOf(content) !== policyOf(this.content)) this.changePolicy(content);
+    this.content = content;
     this.context.keepAlive = content.keepAlive;
     this.context.keepAliveTimeout = content.keepAliveTimeout;
     this.updateLimits(content);
@@ -140,6 +134,21 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     this.transport ??= this.options.transportOf?.(content, this);
     this.transport?.update(content);
     this.admission.start();
+  }
+
+  /** No connection continues under the former policy, except lasting ones whose certificates are judged again. */
+  private changePolicy(content: ListenerContent): void {
+    const keepsLasting = transportPolicyOf(content) === transportPolicyOf(this.content);
+    this.context.closing = true;
+    for (const connection of this.open) {
+      if (keepsLasting && isLasting(connection)) continue;
+      connection.close();
+      if (connection instanceof StreamConnection) connection.leaveTunnel('route');
+    }
+    this.certified.update(content.tls);
+    this.context = this.contextFor(content);
+    this.acceptor?.dispose();
+    this.acceptor = null;
   }
 
   hostsChanged(): void {

@@ -6,6 +6,11 @@ export function policyOf({ protocol, tls, mqtt }: ListenerContent): string {
   return JSON.stringify([protocol, mqtt?.broker, tls === undefined ? null : { ...tls, defaultCertificate: null }]);
 }
 
+/** Like policyOf(), without the settings for client certificates. */
+export function transportPolicyOf(content: ListenerContent): string {
+  return policyOf({ ...content, tls: content.tls && { ...content.tls, clientAuth: 'none', ca: '', crl: '' } });
+}
+
 export function limitsOf(usual: ConnectionLimits, configured: PortLimits): ConnectionLimits {
   const {
     headerTimeout = usual.headerTimeout,

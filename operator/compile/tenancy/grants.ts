@@ -16,6 +16,13 @@ export const referenceGrants: InputKind<Group<ReferenceGrantSpec> | null> = {
   absent: null,
 };
 
+/** The grants that name a namespace in `from`. Key: that namespace. */
+export const receivedGrants: InputKind<Group<ReferenceGrantSpec & { readonly namespace: string }> | null> = {
+  name: 'received-grants',
+  level: 0,
+  absent: null,
+};
+
 /** Key: kind and namespace of the referring object, then kind, namespace and name of the target. */
 const grantedCell: CellKind<boolean> = {
   name: 'granted',
@@ -29,16 +36,29 @@ const grantedCell: CellKind<boolean> = {
 
 /** Like isGranted(), for cells of the lowest level. They run again whenever a grant in the target's namespace changes. */
 export function grantsAllow(read: Reader, referrer: Omit<Origin, 'name'>, { kind, namespace, name }: Origin): boolean {
-  const [source, target] = [apiNamesOf(read, referrer.kind), apiNamesOf(read, kind)];
-  for (const [, { from, to }] of read.get(referenceGrants, namespace)?.entries() ?? []) {
-    const given = from.some(
-      (each) => each.group === source.group && each.kind === source.kind && each.namespace === referrer.namespace,
-    );
-    if (!given) continue;
-    if (to.some((each) => each.group === target.group && each.kind === target.kind && isNamed(each.name, name)))
-      return true;
+  for (const [, grant] of read.get(referenceGrants, namespace)?.entries() ?? []) {
+    if (targetsOf(read, grant, referrer, kind).some((each) => isNamed(each.name, name))) return true;
   }
   return false;
+}
+
+/** The Services of other namespaces that `referrer` may refer to: `namespace/name`, or `namespace` for all of them. */
+export function grantedServices(read: Reader, referrer: Origin): string[] {
+  const granted = Array.from(read.get(receivedGrants, referrer.namespace)?.entries() ?? [], ([, grant]) => grant)
+    .filter(({ namespace }) => namespace !== referrer.namespace)
+    .flatMap((grant) =>
+      targetsOf(read, grant, referrer, 'Service').map(({ name }) => grant.namespace + (name ? `/${name}` : '')),
+    );
+  return [...new Set(granted)].toSorted();
+}
+
+/** The entries of `to` that let `referrer` refer to objects of this kind. */
+function targetsOf(read: Reader, { from, to }: ReferenceGrantSpec, referrer: Omit<Origin, 'name'>, kind: string) {
+  const [source, target] = [apiNamesOf(read, referrer.kind), apiNamesOf(read, kind)];
+  const isGiven = from.some(
+    (each) => each.group === source.group && each.kind === source.kind && each.namespace === referrer.namespace,
+  );
+  return isGiven ? to.filter((each) => each.group === target.group && each.kind === target.kind) : [];
 }
 
 function isNamed(granted: string | null | undefined, name: string): boolean {

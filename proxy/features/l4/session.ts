@@ -1,9 +1,12 @@
 // One connection or UDP flow of a route: whether it is admitted, which endpoints it may use, and its record for the access
-// log and the metrics. Like a tunnel, it survives configuration changes, and is closed a while after its route was removed.
+// log and the metrics. Like a tunnel, it survives configuration changes, and is closed a while after its route, the route's
+// address list or a ReferenceGrant has stopped admitting it.
 
+import { parseEndpoints } from '#proxy/common/contract/units/names.ts';
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import type { Revocation } from '#proxy/common/process/reauthorizer.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Outcome, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { OpenTunnel } from '#proxy/runtime/request/tunnels.ts';
@@ -38,7 +41,6 @@ export type Endpoint = ReturnType<typeof endpointServers>[number];
 export const maxAttempts = 3;
 
 export class Session implements OpenTunnel {
-  unroutedAt = 0;
   /** The route's settings. Absent for an Ingress with TLS passthrough. */
   readonly stream: StreamContent | undefined;
   /** The endpoints unit that was picked. */
@@ -121,15 +123,25 @@ export class Session implements OpenTunnel {
     if (scheme === 'udp') this.deps.closedUdpPorts.avoid(endpoint, this.now());
   }
 
-  /** The name of an owner includes those of its Gateway and listener, so a new name does not mean a new route. */
-  isRouted(): boolean {
+  judge(): Revocation | null {
+    const fault = this.faultOfRoute();
+    return fault === null ? null : { reason: `${this.target.owner?.name} ${fault}`, ends: 'afterDrain' };
+  }
+
+  /** Why the route no longer admits this session, or null. */
+  private faultOfRoute(): string | null {
     const { listener, host, owner, scheme } = this.target;
     const current = this.deps.hosts(listener).chooseStream(host);
-    if (current === null || owner === null || !current.allows(this.address)) return false;
+    if (current === null || owner === null) return 'was removed';
+    if (!current.allows(this.address)) return 'has an address list that refuses the client';
     const { stream } = current.content;
-    if (stream?.backends.some(({ endpoints }) => endpoints === this.backend) === true) return true;
+    if (stream?.backends.some(({ endpoints }) => endpoints === this.backend) === true) return null;
+    // The name of an owner includes those of its Gateway and listener, so a new name does not mean a new route.
+    if (current.precedence.key !== owner.precedence.key) return 'was replaced by another route';
+    if (hasGrant(this.stream, this.backend) && !hasGrant(stream, this.backend))
+      return `has lost its ReferenceGrant for ${this.backend}`;
     // A UDP client does not notice when a former backend disappears, and would send to it forever.
-    return scheme !== 'udp' && current.precedence.key === owner.precedence.key;
+    return scheme === 'udp' ? `no longer leads to ${this.backend}` : null;
   }
 
   finish(peer: Peer, { error, ...counts }: Omit<Outcome, 'status'> & Pick<RequestRecord, 'isLogged'>): void {
@@ -160,6 +172,12 @@ export class Session implements OpenTunnel {
 /** `ip:port`, as in the pools of HTTP. */
 export function nameOf({ ip, port }: Pick<Endpoint, 'ip' | 'port'>): string {
   return joinHostPort(ip, port);
+}
+
+/** Whether a ReferenceGrant lets the route reach the Service of an endpoints unit. */
+function hasGrant(stream: StreamContent | undefined, endpoints: string): boolean {
+  const { namespace, name } = parseEndpoints(endpoints);
+  return stream?.grants?.some((grant) => grant === namespace || grant === `${namespace}/${name}`) === true;
 }
 
 function pickBackend(backends: StreamContent['backends']): StreamContent['backends'][number] | undefined {

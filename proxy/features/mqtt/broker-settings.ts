@@ -1,6 +1,7 @@
 import type { BrokerSettings } from './broker-types.ts';
 
 export const defaultBrokerSettings: BrokerSettings = {
+  refusesNewClients: false,
   anonymous: false,
   brokerMode: true,
   usernameClaim: undefined,

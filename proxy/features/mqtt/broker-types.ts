@@ -4,12 +4,16 @@
 import type { Duplex } from 'node:stream';
 
 import type { PasswordFile } from '#proxy/common/contract/mosquitto-files.ts';
+import type { RawClient } from '#proxy/listeners/raw-connection.ts';
 import type { StoreOptions } from './store/store.ts';
 
 export interface Broker extends AsyncDisposable {
   /** Serves one connection. The broker owns the stream from here on, handles its errors and destroys it. */
-  accept(stream: Duplex, peer: Peer): void;
-  /** Applies new settings and hooks without closing connections. Values announced in CONNACK stay valid. */
+  accept(stream: Duplex, peer: Peer): RawClient | undefined;
+  /**
+   * Applies new settings and hooks, and closes only the connections that they no longer admit. Values announced in CONNACK
+   * stay valid.
+   */
   configure(settings: BrokerSettings, hooks: PacketHooks): void;
   /** For the store's `onWill`. Passes a will through the `publish` hook to the subscribers. */
   readonly publishWill: StoreOptions['onWill'];
@@ -39,6 +43,8 @@ export interface PacketRateLimit {
 }
 
 export interface BrokerSettings {
+  /** Connected clients stay, but new ones are refused, because a Secret or ConfigMap of the broker is unread. */
+  readonly refusesNewClients: boolean;
   /** Admits clients that neither a `connect` hook nor a certificate vouches for. */
   readonly anonymous: boolean;
   /** Whether the messages of clients reach subscribers. Otherwise only the `publish` hook sees them. */

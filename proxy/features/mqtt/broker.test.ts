@@ -51,7 +51,8 @@ describe('admission', () => {
   it('refuses when the hook fails, and leaves the connection with that client id alone', async () => {
     const { broker, errors } = start();
     const first = await connected(broker, 'a');
-    broker.configure(defaultBrokerSettings, { connect: () => Promise.reject(new Error('broken')) });
+    const settings = { ...defaultBrokerSettings, anonymous: true };
+    broker.configure(settings, { connect: () => Promise.reject(new Error('broken')) });
     expect(await new Device(broker).connect('a')).toMatchObject([{ reasonCode: 0x88 }]);
     expect([first.closed, errors.length]).toEqual([false, 1]);
   });

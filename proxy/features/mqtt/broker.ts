@@ -3,6 +3,7 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
+import { Reauthorizer } from '#proxy/common/process/reauthorizer.ts';
 import type { Broker, BrokerCounters, BrokerSettings, Client, Incident, PacketHooks, Refusal } from './broker-types.ts';
 import { Connection } from './connection/connection.ts';
 import { ask, type BrokerContext, reportRefusal } from './connection/context.ts';
@@ -40,6 +41,11 @@ export function createBroker(options: BrokerOptions): Broker {
     wills: new Map(),
   };
   const connections = new Set<Connection>();
+  const reauthorizer = new Reauthorizer({
+    open: connections,
+    judge: (connection) => connection.judge(),
+    end: (connection, revocation) => connection.revoke(revocation),
+  });
   const { wills } = context;
   const timer = setInterval(() => {
     const now = performance.now();
@@ -57,12 +63,15 @@ export function createBroker(options: BrokerOptions): Broker {
   return {
     counters: context.counters,
     accept(stream, peer) {
-      if (disposed || stream.destroyed) stream.destroy();
-      else connections.add(new Connection(context, stream, peer));
+      if (disposed || stream.destroyed) return void stream.destroy();
+      const connection = new Connection(context, stream, peer);
+      connections.add(connection);
+      return connection;
     },
     configure(settings, hooks) {
       context.settings = settings;
       context.hooks = hooks;
+      reauthorizer.rightsChanged();
     },
     publishWill(message, owner) {
       const { clientId } = owner;

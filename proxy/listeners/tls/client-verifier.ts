@@ -1,9 +1,12 @@
 // The result of verifying a client certificate for a host. OpenSSL has checked the chain during the handshake. Node cannot
-// limit its length, so that is checked here.
+// limit its length, so that is checked here. Node cannot verify a chain again either, so ClientTrust does that for the
+// open connections of a port whose CAs or revocation lists have changed.
 
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import type { ClientPolicy } from '#proxy/common/contract/units/host-tls.ts';
+import type { TlsContent } from '#proxy/common/contract/units/units.ts';
+import { RevokedCertificates } from '#proxy/common/primitives/crypto/validity.ts';
 import type { HostVerification } from '#proxy/protocols/http/server-context.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 
@@ -28,28 +31,71 @@ export class ClientVerifier {
     if (certificate === undefined) return result;
     if (error !== '') return { ...result, error };
     try {
-      return this.isWithinDepth(certificate) ? result : { ...result, error: 'CERT_CHAIN_TOO_LONG' };
+      this.authorities ??= authoritiesIn(this.policy.ca);
+      return pathToRoot(certificate, this.authorities, this.policy.depth) !== null
+        ? result
+        : { ...result, error: 'CERT_CHAIN_TOO_LONG' };
     } catch {
       // One of the certificates has a key that OpenSSL cannot decode.
       return { ...result, error: 'UNABLE_TO_DECODE_ISSUER_PUBLIC_KEY' };
     }
   }
+}
 
-  /** Checks signatures, because a client could add certificates whose names suggest a shorter chain. */
-  private isWithinDepth(leaf: X509Certificate): boolean {
-    this.authorities ??= pemBlocks(this.policy.ca, 'CERTIFICATE').map((pem) => new X509Certificate(pem));
-    const roots = this.authorities.filter(({ subject, issuer }) => subject === issuer);
-    if (roots.some(({ raw }) => raw.equals(leaf.raw))) return true;
-    const unused = new Set([...this.authorities, ...sentWith(leaf)]);
-    let level = [leaf];
-    for (let depth = 0; depth <= this.policy.depth && level.length > 0; depth++) {
-      const issued = level;
-      level = [...unused].filter((ca) => issued.some((one) => one.checkIssued(ca) && one.verify(ca.publicKey)));
-      if (level.some((ca) => roots.includes(ca))) return true;
-      for (const ca of level) unused.delete(ca);
-    }
-    return false;
+/** Dates are not checked, because an expired certificate or an overdue list ends no open connection. */
+export class ClientTrust {
+  private readonly clientAuth: TlsContent['clientAuth'];
+  private readonly authorities: readonly X509Certificate[];
+  private readonly revoked: RevokedCertificates | null;
+
+  constructor({ clientAuth, ca, crl }: TlsContent) {
+    this.clientAuth = clientAuth;
+    this.authorities = authoritiesIn(ca);
+    this.revoked = crl === '' ? null : new RevokedCertificates(crl);
   }
+
+  /** Why the port refuses a client that has presented this certificate, or null. */
+  refusalOf(leaf: X509Certificate | undefined): string | null {
+    const { clientAuth, revoked } = this;
+    if (leaf === undefined) return clientAuth === 'required' ? 'the port requires a client certificate' : null;
+    if (clientAuth === 'requested') return null;
+    const path = pathToRoot(leaf, this.authorities, maxIntermediates);
+    if (path === null) return 'the CA of the client certificate was removed';
+    // Like OpenSSL, this wants a list from every CA of the path as soon as there is any list.
+    const verdicts = revoked === null ? [] : path.map((certificate) => revoked.has(certificate));
+    if (verdicts.includes(true)) return 'the client certificate is revoked';
+    return verdicts.includes(undefined) ? 'the CA of the client certificate has no revocation list' : null;
+  }
+}
+
+function authoritiesIn(pem: string): X509Certificate[] {
+  return pemBlocks(pem, 'CERTIFICATE').map((block) => new X509Certificate(block));
+}
+
+/**
+ * The shortest chain from `leaf` to a self-signed certificate among `authorities`, with at most `maxDepth` intermediates.
+ * Null if there is none. Checks signatures, because a client could add certificates whose names suggest a shorter chain.
+ */
+function pathToRoot(
+  leaf: X509Certificate,
+  authorities: readonly X509Certificate[],
+  maxDepth: number,
+): X509Certificate[] | null {
+  const roots = authorities.filter(({ subject, issuer }) => subject === issuer);
+  if (roots.some(({ raw }) => raw.equals(leaf.raw))) return [leaf];
+  const unused = new Set([...authorities, ...sentWith(leaf)]);
+  let paths = [{ last: leaf, all: [leaf] }];
+  for (let depth = 0; depth <= maxDepth && paths.length > 0; depth++) {
+    const shorter = paths;
+    paths = [...unused].flatMap((ca) => {
+      const issued = shorter.find(({ last }) => last.checkIssued(ca) && last.verify(ca.publicKey));
+      return issued === undefined ? [] : [{ last: ca, all: [...issued.all, ca] }];
+    });
+    const complete = paths.find(({ last }) => roots.includes(last));
+    if (complete !== undefined) return complete.all;
+    for (const { last } of paths) unused.delete(last);
+  }
+  return null;
 }
 
 function sentWith(leaf: X509Certificate): X509Certificate[] {

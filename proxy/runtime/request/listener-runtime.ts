@@ -13,6 +13,7 @@ import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import type { HostTable } from '#proxy/router/hosts/host-table.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
+import type { CallJudge } from './incoming-call.ts';
 import type { Tunnels } from './tunnels.ts';
 
 /** Reason for shedding load: the thread's memory, the port's concurrent requests, or the address's memory share. */
@@ -62,6 +63,8 @@ export interface ListenerRuntime {
   readonly onShed?: (what: ShedRequest) => void;
   /** Only for sidecars. The gateway's own responses are empty. */
   readonly describeFailure?: DescribeFailure | undefined;
+  /** Only for the incoming port of a sidecar, whose running calls are judged again when the routes change. */
+  readonly judgeCall?: CallJudge | undefined;
   readonly port: PortState;
   /** Whether requests get IDs for the access log and for upstream servers. */
   readonly requestIds: boolean;

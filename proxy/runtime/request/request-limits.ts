@@ -13,7 +13,7 @@ import { GrpcDeadline } from './grpc-deadline.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
 /** The part of a RequestRun that the limits need. The fields are explained there. */
-interface LimitedRequest {
+export interface LimitedRequest {
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;
   readonly ctx: Context | null;
@@ -57,7 +57,7 @@ export function startRouteTimeout(run: LimitedRequest, ms: number): NodeJS.Timeo
   return startTimer(() => contain({ work: 'request' }, expire), ms);
 }
 
-function endEarly(run: LimitedRequest, error: ProxyError): void {
+export function endEarly(run: LimitedRequest, error: ProxyError): void {
   run.ended ??= error;
   // Nothing that the client does may stop a workflow that has already changed something at a backend.
   if (error.source === 'downstream' && run.ctx?.shared.workflow?.isBegun === true) return;

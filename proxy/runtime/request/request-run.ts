@@ -34,12 +34,14 @@ import type { EarlyCount, OpenRequest } from '#proxy/telemetry/metrics/open-requ
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
+import { IncomingCall } from './incoming-call.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 import { bodyLimitOf, limitBody, startGrpcDeadline, startRouteTimeout } from './request-limits.ts';
 import { recordOf } from './request-record.ts';
 import type { Rerouting } from './rerouting.ts';
 import { sendResponse } from './send-response.ts';
+import type { OpenTunnel } from './tunnels.ts';
 
 type Stage = 'listener' | 'before' | 'through' | 'main' | 'attachedAfter' | 'after';
 
@@ -102,7 +104,8 @@ export class RequestRun implements OpenRequest {
   private trace: TracedRequest | null | undefined = undefined;
   answered = false;
   private over = false;
-  private tunnel: RoutedTunnel | null = null;
+  /** Set if the request may open a tunnel, or has entered a sidecar. */
+  tunnel: OpenTunnel | null = null;
   responseHeaders: HeaderList | null = null;
   /** Why the gateway responded itself. */
   refusal: ProxyErrorCode | null = null;
@@ -155,7 +158,9 @@ export class RequestRun implements OpenRequest {
     this.pathLog = path?.accessLog;
     const { exchange, listener } = this;
     this.trace ??= listener.tracing?.begin(exchange.head.headers, match) ?? null;
-    if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, this.head, listener.hosts, this.realIp);
+    if (listener.judgeCall !== undefined)
+      listener.tunnels?.add((this.tunnel ??= new IncomingCall(this, listener.judgeCall)));
+    else if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, this.head, listener.hosts, this.realIp);
   }
 
   /** Acquires the pipelines. Returns false if one of them is not built, so that the request must be refused. */

@@ -1,6 +1,7 @@
 // An open tunnel and its original request, which is used to check whether the tunnel would still be routed. Owned by the
 // RequestRun, and called by Tunnels.
 
+import type { Revocation } from '#proxy/common/process/reauthorizer.ts';
 import type { Exchange, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { HostTable } from '#proxy/router/hosts/host-table.ts';
@@ -10,7 +11,6 @@ import type { OpenTunnel } from './tunnels.ts';
 type Hosts = Pick<HostTable<PipelineInstance>, 'choose' | 'route'>;
 
 export class RoutedTunnel implements OpenTunnel {
-  unroutedAt = 0;
   private readonly exchange: Exchange;
   private readonly hosts: Hosts;
   private readonly realIp: string;
@@ -26,9 +26,10 @@ export class RoutedTunnel implements OpenTunnel {
   }
 
   /** A route whose pipeline is not built still counts: only removed routes end tunnels. */
-  isRouted(): boolean {
+  judge(): Revocation | null {
     const owner = this.hosts.choose(this.asked.destination ?? this.asked.authority);
-    return this.hosts.route(owner, this.asked, this.realIp, new RouteMatch()) === null;
+    if (this.hosts.route(owner, this.asked, this.realIp, new RouteMatch()) === null) return null;
+    return { reason: 'no route takes the request that has opened the tunnel', ends: 'afterDrain' };
   }
 
   end(): void {

@@ -11,6 +11,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import { renderErrorPage, type RoutedRequest } from './error-page.ts';
 import type { GrpcDeadline } from './grpc-deadline.ts';
+import type { OpenTunnel } from './tunnels.ts';
 
 /** The part of a RequestRun that sending needs. The fields are explained there. */
 interface RespondingRequest extends RoutedRequest {
@@ -25,6 +26,7 @@ interface RespondingRequest extends RoutedRequest {
   grpcStatus: GrpcStatus | null;
   translated: boolean;
   readonly isGrpcCall: boolean;
+  readonly tunnel: OpenTunnel | null;
   openTunnel(): void;
 }
 
@@ -77,7 +79,9 @@ function handToExchange(run: RespondingRequest, response: PipelineResponse): voi
   else body = run.deadline?.wrap(body) ?? body;
   if (run.isGrpcCall) run.grpcStatus = new GrpcStatus(head.headers, body);
   body &&= run.grpcStatus ?? body;
-  run.exchange.respond(head, run.ctx?.encodeGrpc?.(head.headers, body) ?? body);
+  body = run.ctx?.encodeGrpc?.(head.headers, body) ?? body;
+  run.tunnel?.onResponse?.(head.status, body);
+  run.exchange.respond(head, body);
 }
 
 function failureBody(run: RespondingRequest, head: ResponseHead, code: ProxyErrorCode): Body | null {

@@ -1,38 +1,33 @@
-// The tunnels of a data thread. Tunnels survive configuration changes, because they only hold their two sockets. If a
-// route is removed, its tunnels are closed after a while. They are checked after route changes, at most once a second.
+// The lasting connections of a data thread that a route has admitted: tunnels, the connections of TCP, TLS and UDP routes,
+// and all that enters a sidecar. They survive changes of the configuration, unless their route no longer admits them.
 
-import type { Timer } from '#proxy/common/process/clock.ts';
+import { Reauthorizer, type ReauthorizerDeps, type Revocation } from '#proxy/common/process/reauthorizer.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 
-/** An open tunnel. Only Tunnels reads and writes `unroutedAt`. */
 export interface OpenTunnel {
-  /** When its route was removed, or 0. */
-  unroutedAt: number;
-  /** Whether its request would still be routed. */
-  isRouted(): boolean;
-  end(): void;
+  /** Why the current routes would refuse the tunnel, or null. */
+  judge(): Revocation | null;
+  end(revocation: Revocation): void;
+  /** Called before the response to the request that has opened the tunnel is sent. */
+  onResponse?(status: number, body: Body | null): void;
 }
 
-export interface TunnelsDeps {
-  /** Milliseconds until a tunnel without a route is closed. */
-  readonly drainMs: number;
-  readonly timer: Timer;
-  now(): number;
-}
-
-/** Minimum interval between checks, in milliseconds. */
-const minCheckMs = 1000;
+/** Routes may change many times a second, so their changes are collected for this many milliseconds. */
+const batchMs = 1000;
 
 export class Tunnels {
-  private readonly deps: TunnelsDeps;
   private readonly open = new Set<OpenTunnel>();
-  private armed = false;
+  private readonly reauthorizer: Reauthorizer<OpenTunnel>;
+  private readonly batchMs: number;
 
-  constructor(deps: TunnelsDeps) {
-    this.deps = deps;
-  }
-
-  get size(): number {
-    return this.open.size;
+  constructor(deps: Pick<ReauthorizerDeps<OpenTunnel>, 'log' | 'clock'> & { readonly drainMs: number }) {
+    this.batchMs = Math.min(batchMs, deps.drainMs);
+    this.reauthorizer = new Reauthorizer({
+      ...deps,
+      open: this.open,
+      judge: (tunnel) => tunnel.judge(),
+      end: (tunnel, revocation) => tunnel.end(revocation),
+    });
   }
 
   add(tunnel: OpenTunnel): void {
@@ -44,33 +39,7 @@ export class Tunnels {
   }
 
   /** Must be called after routes change. */
-  routesChanged(): void {
-    if (this.open.size > 0) this.checkIn(Math.min(minCheckMs, this.deps.drainMs));
-  }
-
-  private checkIn(ms: number): void {
-    if (this.armed) return;
-    this.armed = true;
-    this.deps.timer(ms, () => {
-      this.armed = false;
-      this.check();
-    });
-  }
-
-  private check(): void {
-    const { drainMs } = this.deps;
-    const now = this.deps.now();
-    let next = Number.POSITIVE_INFINITY;
-    for (const tunnel of this.open) {
-      if (tunnel.isRouted()) {
-        tunnel.unroutedAt = 0;
-        continue;
-      }
-      if (tunnel.unroutedAt === 0) tunnel.unroutedAt = now;
-      const left = tunnel.unroutedAt + drainMs - now;
-      if (left <= 0) tunnel.end();
-      else next = Math.min(next, left);
-    }
-    if (next !== Number.POSITIVE_INFINITY) this.checkIn(Math.max(next, Math.min(minCheckMs, drainMs)));
+  routesChanged(delayMs = this.batchMs): void {
+    this.reauthorizer.rightsChanged(delayMs);
   }
 }

@@ -115,7 +115,7 @@ class ThreadPlane implements ServingPlane {
     this.routes = new Routes((name) => this.pipelines.slots.slot(name));
     this.certificates = new Certificates((listener, host) => this.routes.ownerOf(listener, host));
     const { drainMs = 30_000, timer, index, observer } = deps.port;
-    this.tunnels = new Tunnels({ drainMs, timer, now: () => performance.now() });
+    this.tunnels = new Tunnels({ drainMs, log, clock: { timer, now: () => performance.now() } });
     const hosts = (listener: string): Hosts => this.routes.table(listener);
     const own = { pipelines: this.pipelines, backends: this.upstreams, tunnels: this.tunnels, hosts };
     this.parts = features.map((create) =>

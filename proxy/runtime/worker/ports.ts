@@ -27,6 +27,7 @@ import { type AddressTrust, addressTrustOf } from '#proxy/router/clients/real-ip
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
+import type { CallJudge } from '#proxy/runtime/request/incoming-call.ts';
 import type { DescribeFailure, PortState, ShedRequest } from '#proxy/runtime/request/listener-runtime.ts';
 import { createRequestHandler } from '#proxy/runtime/request/request.ts';
 import type { Tunnels } from '#proxy/runtime/request/tunnels.ts';
@@ -59,6 +60,7 @@ export interface PortDeps {
   readonly http2?: ListenerOptions['http2'];
   readonly around?: AroundHandler | undefined;
   readonly failuresOf?: ((listener: string) => DescribeFailure) | undefined;
+  readonly judgeOf?: ((listener: string, hosts: Hosts) => CallJudge | undefined) | undefined;
   readonly interceptOf?: ((listener: string) => ListenerOptions['intercept']) | undefined;
   readonly trustedPeers: CidrSet;
   readonly addressTrust?: AddressTrust | null;
@@ -154,6 +156,7 @@ export class Ports {
         connections: words,
         share: 1 + index,
         stats: statsOf(words, index),
+        log: this.deps.log,
         tls: alpn === undefined ? tls : { ...tls, alpn },
         serviceOf: (current) => this.scope.serviceOf(name, current),
         transportOf: (current, owner) => this.scope.transportOf(current, owner, name),
@@ -242,6 +245,7 @@ export class Ports {
       backlog: this.deps.backlog,
       onShed: (what) => this.deps.onShed?.(what),
       describeFailure: this.deps.failuresOf?.(name),
+      judgeCall: this.deps.judgeOf?.(name, this.scope.hosts(name)),
       now: () => performance.now(),
       wallClock: () => Date.now(),
     });

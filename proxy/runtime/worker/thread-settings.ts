@@ -16,6 +16,7 @@ import type { AroundHandler, PortDeps } from './ports.ts';
 export interface RequestHooks extends SidecarUpstreams {
   readonly around?: AroundHandler;
   readonly failuresOf?: (listener: string) => DescribeFailure;
+  readonly judgeOf?: PortDeps['judgeOf'];
   readonly interceptOf?: PortDeps['interceptOf'];
   readonly observer: RequestObserver;
 }

@@ -209,6 +209,7 @@ function assemblePlane(
       observer,
       http2: start.hooks?.http2,
       around: start.hooks?.around,
+      judgeOf: start.hooks?.judgeOf,
       interceptOf: start.hooks?.interceptOf,
       failuresOf: start.hooks?.failuresOf,
       trustedPeers: new CidrSet(start.trustedPeers),

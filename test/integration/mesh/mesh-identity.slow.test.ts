@@ -1,15 +1,13 @@
 // Certificates and mutual TLS of the mesh, with an operator and sidecars in this process.
 
-import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { request, type RequestOptions } from 'node:https';
 import { join } from 'node:path';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
-import { requestCertificate } from '#proxy/features/mesh/identity/signing-client.ts';
 import { createAuthority, issueWorkload } from '#proxy/common/primitives/crypto/certificate.ts';
-import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
+import { callPort, certify, newKeys, startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
 import { until } from '#test/support/until.ts';
 
 const shop = { namespace: 'shop' };
@@ -24,26 +22,6 @@ function manifests(mode = 'strict'): string {
   ];
   const head = { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'ServiceMesh' };
   return JSON.stringify({ ...head, metadata: { name: 'mesh', ...shop }, spec: { mtls: { mode }, services } });
-}
-
-function newKeys(namedCurve = 'P-256') {
-  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve });
-  const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
-  return { publicKey, key, pem: publicKey.export({ type: 'spki', format: 'pem' }) };
-}
-
-/** Without a service, it requests the certificate as a gateway proxy. */
-async function certify(mesh: Mesh, service: string | null, { token = '', keys = newKeys() } = {}) {
-  const [own = ''] = (await readFile(join(mesh.stateDir, 'token'), 'utf8')).split('\n');
-  const signed = await requestCertificate({
-    address: `127.0.0.1:${mesh.operator.push.port}`,
-    ca: await readFile(join(mesh.stateDir, 'ca.pem'), 'utf8'),
-    token: token || own,
-    headers: service === null ? {} : { [serviceClaimHeader]: service },
-    publicKey: keys.pem,
-    signal: new AbortController().signal,
-  });
-  return { cert: signed.certificate, key: keys.key, ca: signed.roots };
 }
 
 function incoming({ sidecar }: MeshInstance) {

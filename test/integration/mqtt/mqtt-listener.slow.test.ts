@@ -141,9 +141,9 @@ describe('an MQTTProxy', () => {
   it('keeps connections open through an edit, which applies to new connections', async () => {
     const device = await open(tcp());
     const browser = await open(`ws://127.0.0.1:${http}/mqtt`);
-    await world.write('devices.yaml', devices({ anonymous: false, maxAllowedConnection: 100 }));
+    await world.write('devices.yaml', devices({ maxAllowedConnection: 1 }));
     expect(await passes(device, browser, 'still')).toBe(true);
-    await expect(open(tcp())).rejects.toThrow(/not authorized/i);
+    await expect(open(tcp())).rejects.toThrow(/quota|unavailable/i);
     await world.write('devices.yaml', devices());
   });
 

@@ -1,5 +1,6 @@
 // MQTT clients for tests of access control. Tests use the same clients with our broker and with mosquitto.
 
+import { pbkdf2Sync, randomBytes } from 'node:crypto';
 import { connect, type ErrorWithReasonCode, type IClientOptions, type MqttClient } from 'mqtt';
 
 export interface Subscriber extends AsyncDisposable {
@@ -9,6 +10,13 @@ export interface Subscriber extends AsyncDisposable {
    * messages in transit are included.
    */
   take(): Promise<string[]>;
+}
+
+/** A line as `mosquitto_passwd` 2.0 writes it, with a new salt. */
+export function passwordLine(user: string, password: string, iterations = 101): string {
+  const salt = randomBytes(12);
+  const hash = pbkdf2Sync(password, salt, iterations, 64, 'sha512');
+  return `${user}:$7$${iterations}$${salt.toString('base64')}$${hash.toString('base64')}`;
 }
 
 export async function connectClient(port: number, options: IClientOptions): Promise<Subscriber> {

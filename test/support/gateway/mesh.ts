@@ -1,6 +1,7 @@
 // An operator on a folder, and applications with their sidecars, all in the test's process.
 
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createServer, request, type IncomingHttpHeaders, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,7 +9,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { startOperator, type Operator } from '#operator/main.ts';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
-import type { Log } from '#proxy/common/process/log.ts';
+import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
+import { requestCertificate } from '#proxy/features/mesh/identity/signing-client.ts';
+import type { Log, LogFields } from '#proxy/common/process/log.ts';
 import { watchedLog } from '../logged-errors.ts';
 import { startSidecar, type Sidecar } from '#proxy/features/mesh/sidecar/main.ts';
 import { readSidecarSettings, sidecarSettingsSchema } from '#proxy/features/mesh/sidecar/settings.ts';
@@ -79,6 +82,8 @@ export class Mesh implements AsyncDisposable {
   readonly stateDir: string;
   /** Warnings and errors of all processes, and changes of conditions. */
   readonly lines: string[] = [];
+  /** The lines that all processes have logged at the level `info`. */
+  readonly infos: { readonly message: string; readonly fields: LogFields }[] = [];
   onLine: (line: string) => void = () => {};
   private readonly operatorFlags: readonly string[];
   private readonly instances = new Set<MeshInstance>();
@@ -222,8 +227,9 @@ export class Mesh implements AsyncDisposable {
     this.onLine(line);
   }
 
-  private logOf(who: string): Log {
+  logOf(who: string): Log {
     return watchedLog((level, fields, message) => {
+      if (level === 'info') this.infos.push({ message, fields });
       if (level === 'warn' || level === 'error') this.note(`${who}: ${message} ${JSON.stringify(fields)}`);
     });
   }
@@ -242,6 +248,26 @@ export function callPort(port: number, path: string, options: CallOptions = {}):
     });
     sent.on('error', reject).end(body);
   });
+}
+
+export function newKeys(namedCurve = 'P-256') {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve });
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
+  return { publicKey, key, pem: publicKey.export({ type: 'spki', format: 'pem' }) };
+}
+
+/** Without a service, it requests the certificate as a gateway proxy. */
+export async function certify(mesh: Mesh, service: string | null, { token = '', keys = newKeys() } = {}) {
+  const [own = ''] = (await readFile(join(mesh.stateDir, 'token'), 'utf8')).split('\n');
+  const signed = await requestCertificate({
+    address: `127.0.0.1:${mesh.operator.push.port}`,
+    ca: await readFile(join(mesh.stateDir, 'ca.pem'), 'utf8'),
+    token: token || own,
+    headers: service === null ? {} : { [serviceClaimHeader]: service },
+    publicKey: keys.pem,
+    signal: new AbortController().signal,
+  });
+  return { cert: signed.certificate, key: keys.key, ca: signed.roots };
 }
 
 const echo: RequestListener = ({ method, url, headers }, response) => {

@@ -20,7 +20,7 @@ import { answer, compileFilters, type MeshFilter } from './pipeline.ts';
 import { meshRuleCell } from './rules.ts';
 import { incomingPaths, incomingTls } from './security.ts';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
-import { unitName, meshUnit } from '#proxy/common/contract/units/names.ts';
+import { forbiddenPart, meshUnit, unitName } from '#proxy/common/contract/units/names.ts';
 
 /** Key: `namespace/service`. */
 export const sidecarCell: CellKind<Output> = {
@@ -99,7 +99,7 @@ function incomingUnits(read: Reader, key: string, claim: ServiceClaim): Compiled
     { name: 'proxy', kind: 'Proxy', fields: { pools: [pool], serverMaxBodySize: -1 } },
   ]);
   const forbidden = (): string | null =>
-    pipeline('incoming/forbidden', [
+    pipeline(`incoming/${forbiddenPart}`, [
       answer(403, `Service ${key} does not allow this caller to use this method and path.`),
     ]);
   const paths = incomingPaths(read, claim, { application, forbidden });

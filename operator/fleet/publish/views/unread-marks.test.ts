@@ -247,7 +247,10 @@ describe.each(Object.entries({ ...uses, ...certificates }))('%s that cannot be r
   it(name in uses ? 'is not kept once it is known to have changed' : 'is kept even if it has changed', () => {
     const changed = new Operator([unread(input, '2'), ...others]);
     const proxy = new Proxy().follow(healthy).follow(changed).follow(changed);
-    if (name in uses) expect(proxy.running).toEqual(new Proxy().follow(changed).running);
+    // A broker keeps its connected clients.
+    if (name === 'the files of a broker')
+      expect(proxy.running['broker/default/mqtt']).toMatchObject({ service: { refusesNewClients: true } });
+    else if (name in uses) expect(proxy.running).toEqual(new Proxy().follow(changed).running);
     else expect(proxy.running).toMatchObject(running);
     expect(proxy.follow(changed.put({ ...input, version: '2' })).running).toEqual(running);
   });

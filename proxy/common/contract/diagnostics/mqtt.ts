@@ -27,7 +27,7 @@ export const mqttDiagnostics = {
     title: 'ACL of an MQTTProxy is malformed',
     cause: 'A line of `aclFile` cannot be read. It may have been meant to deny access, so none of the file is used.',
     remedy:
-      'Correct the line that the message names. Until then, running proxies keep the previous version of the broker, with its users, and others refuse all clients.',
+      'Correct the line that the message names. Until then, running proxies keep the previous version of the broker, without the users that were removed or changed since, and others refuse all clients.',
   },
   MQTTUserSkipped: {
     severity: 'warning',

@@ -42,6 +42,8 @@ const storeLimits = z.strictObject({
 });
 
 const brokerService = z.strictObject({
+  /** Operators never send this. A proxy sets it while an input is unread (resolve-inputs.ts). */
+  refusesNewClients: z.literal(true).optional().meta({ since: 25, protects: true }),
   anonymous: z.boolean(),
   brokerMode: z.boolean(),
   /** For a client with a token, the claim that replaces the user name. */

@@ -150,6 +150,14 @@ export function meshUnit(kind: NamedKind, ...parts: Parts): string {
   return unitName(kind, meshScope(kind), ...parts);
 }
 
+/** The last part of the name of the pipeline that responds with 403 to a call which a service's `allow` does not cover. */
+export const forbiddenPart = 'forbidden';
+
+/** For the pipelines of a sidecar's incoming port. */
+export function isForbiddingPipeline(unit: string): boolean {
+  return unit.endsWith(`/${forbiddenPart}`);
+}
+
 /** Whether the unit lists the incoming listeners of sidecars. */
 export function isSidecarEndpoints(unit: string): boolean {
   return unit.startsWith('endpoints/ServiceMesh/');

@@ -21,6 +21,11 @@ export const streamContent = z.strictObject({
       tls: upstreamTls.optional().meta({ since: 22, protects: true }),
     }),
   ),
+  /**
+   * What ReferenceGrants let the route reach: `namespace/service`, or `namespace` for all of its Services. The list does not
+   * depend on `backends`, because a connection outlasts the route's reference to its backend, but not the grant.
+   */
+  grants: z.array(z.string()).optional().meta({ since: 25 }),
   /** Server names that belong to more specific listeners: `a.io` or `*.a.io`. */
   exceptHosts: z.array(z.string()).optional(),
   /** Every connection to a backend begins with a PROXY header of this version. */

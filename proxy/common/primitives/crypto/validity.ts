@@ -1,6 +1,8 @@
-// Finds out when a certificate, a bundle of CAs or a set of revocation lists stops working.
+// Finds out when a certificate, a bundle of CAs or a set of revocation lists stops working, and which certificates the
+// lists revoke.
 
 import { X509Certificate } from 'node:crypto';
+import { getOrInsert } from '../collections.ts';
 import { RecentTexts } from '../text/recent-texts.ts';
 import { sha256Hex } from './digest.ts';
 import { blocksIn, readPem } from './pem.ts';
@@ -51,21 +53,51 @@ function ofCertificates(blocks: readonly Buffer[], kind: ExpiringKind): Period |
 /** Each CA needs a current list, so the first CA whose newest list ends decides. */
 function ofLists(blocks: readonly Buffer[]): Period | undefined {
   const lists = blocks.map(readList).toSorted(byEnd);
-  const newest = new Map(lists.map(({ issuer, ...period }) => [issuer, period]));
+  const newest = new Map(lists.map(({ issuer, notBefore, notAfter }) => [issuer, { notBefore, notAfter }]));
   return [...newest.values()].toSorted(byEnd)[0];
 }
 
-const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18 };
+/** Reads revocation lists in PEM, and ignores their dates and signatures. */
+export class RevokedCertificates {
+  /** Serial numbers by the name of their issuer, both as DER in hexadecimal. */
+  private readonly serials = new Map<string, Set<string>>();
+
+  constructor(pem: string) {
+    for (const { issuer, entries } of blocksIn(pem).flatMap(({ der }) => (der === null ? [] : [readList(der)]))) {
+      const serials = getOrInsert(this.serials, issuer, () => new Set());
+      for (let rest = entries; rest.length > 0;) {
+        const entry = firstElement(rest);
+        serials.add(firstElement(entry.content).content.toString('hex'));
+        ({ rest } = entry);
+      }
+    }
+  }
+
+  /** Undefined if there is no list of the certificate's issuer. */
+  has({ raw }: X509Certificate): boolean | undefined {
+    // RFC 5280 4.1: an optional version, the serial number, the algorithm, and the issuer.
+    const fields = firstElement(firstElement(raw).content).content;
+    const serial = firstElement(fields[0] === tags.integer ? fields : firstElement(fields).rest);
+    const issuer = firstElement(firstElement(serial.rest).rest);
+    return this.serials.get(issuer.content.toString('hex'))?.has(serial.content.toString('hex'));
+  }
+}
+
+const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 };
 
 /** RFC 5280 5.1. Node has no parser for revocation lists. */
-function readList(der: Buffer): Period & { readonly issuer: string } {
+function readList(der: Buffer): Period & { readonly issuer: string; readonly entries: Buffer } {
   const fields = firstElement(firstElement(der).content).content;
   const algorithm = firstElement(fields[0] === tags.integer ? firstElement(fields).rest : fields);
   const issuer = firstElement(algorithm.rest);
+  const afterThisUpdate = firstElement(issuer.rest).rest;
+  const notAfter = timeIn(afterThisUpdate);
+  const afterDates = notAfter === Number.POSITIVE_INFINITY ? afterThisUpdate : firstElement(afterThisUpdate).rest;
   return {
     issuer: issuer.content.toString('hex'),
     notBefore: timeIn(issuer.rest),
-    notAfter: timeIn(firstElement(issuer.rest).rest),
+    notAfter,
+    entries: afterDates[0] === tags.sequence ? firstElement(afterDates).content : Buffer.alloc(0),
   };
 }
 

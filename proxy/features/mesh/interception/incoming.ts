@@ -15,7 +15,9 @@ import type { ConnectionHandlers } from '#proxy/listeners/listener-options.ts';
 import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import type { StreamConnection } from '#proxy/listeners/stream-connection.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import type { ExchangeHandler, Peer } from '#proxy/protocols/exchange/exchange.ts';
+import type { ExchangeHandler, Peer, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { CallJudge } from '#proxy/runtime/request/incoming-call.ts';
+import type { OpenTunnel } from '#proxy/runtime/request/tunnels.ts';
 import type { ClientTargets } from '#proxy/upstream/connections/relayed-pool.ts';
 import type { OpenAs } from './caller-address.ts';
 import { detect, silenceMs, tlsHandshake } from './detect.ts';
@@ -48,14 +50,11 @@ export class IncomingInterceptor {
   private readonly deps: InterceptionDeps;
   /** Null if the application sees the address of its own Pod. */
   private readonly openAs: OpenAs | null;
-  private readonly relayed = new Set<StreamConnection>();
 
   constructor(deps: InterceptionDeps, openAs: OpenAs | null) {
     this.deps = deps;
     this.openAs = openAs;
-    deps.destinations.onPodChange = () => {
-      for (const connection of this.relayed) this.closeIfRefused(connection);
-    };
+    deps.destinations.onPodChange = () => deps.tunnels.routesChanged(0);
   }
 
   accept(pending: PendingConnection, handlers: ConnectionHandlers, to: Address): void {
@@ -82,12 +81,22 @@ export class IncomingInterceptor {
   around(next: ExchangeHandler): ExchangeHandler {
     return (exchange) => {
       const { peer, head } = exchange;
-      const refusal = peer.tls === undefined ? this.refusalOf(peer) : null;
-      if (refusal !== null) return exchange.abort(refusal);
-      head.destination = String(peer.localPort);
+      const refusal = this.chooseRule(head, peer);
+      if (refusal !== null) return exchange.abort(this.refuse(refusal));
       head.isForApplication = true;
       next(exchange);
     };
+  }
+
+  /** Like around(), for a call that is already running. */
+  judgeBefore(next: CallJudge): CallJudge {
+    return (head, peer) => this.chooseRule(head, peer) ?? next(head, peer);
+  }
+
+  /** Sets the host by which the request is routed. Returns why the policy of the port refuses the request, or null. */
+  private chooseRule(head: RequestHead, peer: Peer): string | null {
+    head.destination = String(peer.localPort);
+    return peer.tls === undefined ? this.refusalOf(peer) : null;
   }
 
   private relayTo({ host: address, port }: Address, confirms: boolean, first: Buffer | null = null): Relay {
@@ -95,32 +104,45 @@ export class IncomingInterceptor {
       confirms,
       first,
       isDialled: true,
-      targets: ({ peer }) => this.refusalOf(peer) ?? [{ address, port, open: this.openAs?.(peer.address) }],
-      refusalOf: (data, peer) => (confirms ? this.refusalOfTunnel(data, peer) : null),
-      connected: (connection) => {
-        if (connection.peer.tls !== undefined) this.deps.tally.count('incoming', 'encrypted');
-        this.relayed.add(connection);
-        this.closeIfRefused(connection);
-        return () => this.relayed.delete(connection);
+      targets: ({ peer }) => {
+        const refusal = this.refusalOf(peer);
+        return refusal === null ? [{ address, port, open: this.openAs?.(peer.address) }] : this.refuse(refusal);
       },
+      refusalOf: (data, peer) => (confirms ? this.refusalOfTunnel(data, peer) : null),
+      connected: (connection) => this.watch(connection),
     });
   }
 
-  private closeIfRefused(connection: StreamConnection): void {
-    const refusal = this.refusalOf(connection.peer);
-    if (refusal !== null) connection.failed(refusal);
+  /** Ends the connection as soon as its port no longer admits it. Returns a function to call when it has closed. */
+  private watch(connection: StreamConnection): () => void {
+    const { tally, tunnels } = this.deps;
+    if (connection.peer.tls !== undefined) tally.count('incoming', 'encrypted');
+    const tunnel: OpenTunnel = {
+      judge: () => {
+        const reason = this.refusalOf(connection.peer);
+        return reason === null ? null : { reason, ends: 'atOnce' };
+      },
+      end: ({ reason }) => connection.failed(this.refuse(reason)),
+    };
+    // The policy may have changed while the application was being connected.
+    const revocation = tunnel.judge();
+    if (revocation === null) tunnels.add(tunnel);
+    else tunnel.end(revocation);
+    return () => tunnels.remove(tunnel);
   }
 
-  /** Why the policy of the port refuses a relayed connection from this peer, or null. A refusal is counted. */
-  private refusalOf({ localPort: port, tls }: Peer): ProxyError | null {
+  /** Why the policy of the port refuses a relayed connection from this peer, or null. */
+  private refusalOf({ localPort: port, tls }: Peer): string | null {
     const { strict, tcpCallers } = this.policyOf(port);
     const caller = tls?.meshId;
     if (caller === undefined ? !strict : (tcpCallers?.includes(caller) ?? true)) return null;
+    return caller === undefined
+      ? `port ${port} is strict, and the caller has not used the mesh's mutual TLS`
+      : `port ${port} admits no opaque TCP from ${caller}; add the caller to \`allow\`, without methods or paths`;
+  }
+
+  private refuse(reason: string): ProxyError {
     this.deps.tally.count('incoming', 'refused');
-    const reason =
-      caller === undefined
-        ? `port ${port} is strict, and the caller has not used the mesh's mutual TLS`
-        : `port ${port} admits no opaque TCP from ${caller}; add the caller to \`allow\`, without methods or paths`;
     return new ProxyError('IpDenied', reason);
   }
 
@@ -132,9 +154,8 @@ export class IncomingInterceptor {
   private refusalOfTunnel(first: Buffer, { localPort: port, tls }: Peer): ProxyError | null {
     const { strict, protocol } = this.policyOf(port);
     if (!strict || protocol !== 'http' || first[0] === tlsHandshake || tls?.meshId === gatewayId) return null;
-    this.deps.tally.count('incoming', 'refused');
     const reason = `port ${port} is a strict HTTP port, and ${tls?.meshId} has sent neither HTTP nor TLS; give the port \`appProtocol: tcp\` in its Service`;
-    return new ProxyError('IpDenied', reason);
+    return this.refuse(reason);
   }
 
   private policyOf(port: number): PortPolicy {

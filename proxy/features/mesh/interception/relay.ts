@@ -16,7 +16,7 @@ import type { ConnectionTally } from './connection-tally.ts';
 import type { Destinations } from './destinations.ts';
 
 /** The dependencies of the handler of the incoming or the outgoing listener. */
-export interface InterceptionDeps extends Pick<ThreadContext, 'backends' | 'observer'> {
+export interface InterceptionDeps extends Pick<ThreadContext, 'backends' | 'observer' | 'tunnels'> {
   readonly listener: string;
   readonly destinations: Destinations;
   readonly tally: ConnectionTally;

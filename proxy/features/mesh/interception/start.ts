@@ -17,6 +17,7 @@ import { meshUnit } from '#proxy/common/contract/units/names.ts';
 import type { IdentityKeeper } from '../identity/identity-keeper.ts';
 import { openIdentity } from '../identity/open-identity.ts';
 import { CallMetrics } from '../sidecar/call-metrics.ts';
+import { judgeByRules } from '../sidecar/call-rights.ts';
 import { incomingFailures, outgoingFailures } from '../sidecar/failures.ts';
 import { reportCalls } from '../sidecar/report-calls.ts';
 import type { SidecarSettings } from '../sidecar/settings.ts';
@@ -61,8 +62,8 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
       keeper.resolve(opened.keeper);
       return opened.part;
     },
-    thread({ backends, observer }) {
-      const deps = { backends, observer, destinations, tally };
+    thread({ backends, observer, tunnels }) {
+      const deps = { backends, observer, tunnels, destinations, tally };
       sides.set(outgoing, new OutgoingInterceptor({ ...deps, listener: outgoing }));
       sides.set(incoming, new IncomingInterceptor({ ...deps, listener: incoming }, openAs));
       return destinations;
@@ -87,6 +88,10 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
             side.accept(pending, handlers, dialled);
           },
           around: (listener, next) => sides.get(listener)?.around(next) ?? next,
+          judgeOf(listener, hosts) {
+            const side = sides.get(listener);
+            return side instanceof IncomingInterceptor ? side.judgeBefore(judgeByRules(hosts)) : undefined;
+          },
           failuresOf: (listener) =>
             listener === outgoing
               ? outgoingFailures(workload, () => uncertified())

@@ -29,6 +29,7 @@ import { keepHeapsSmall } from '#proxy/common/process/v8/heap-flags.ts';
 import { containRejections } from '#proxy/common/process/contain.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
+import { judgeByRules } from './call-rights.ts';
 import { incomingFailures, outgoingFailures } from './failures.ts';
 import { readdress } from './redirects.ts';
 import { Registration, unlessWithdrawn, withdrawals } from './registration.ts';
@@ -89,6 +90,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
               ),
             );
           },
+          judgeOf: (listener, hosts) => (listener === outgoing ? undefined : judgeByRules(hosts)),
           failuresOf: (listener) =>
             listener === outgoing ? outgoingFailures(service, () => uncertified()) : incomingFailures(service),
         },

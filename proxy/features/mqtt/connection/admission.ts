@@ -2,8 +2,9 @@
 
 import { randomUUID } from 'node:crypto';
 
+import type { Revocation } from '#proxy/common/process/reauthorizer.ts';
 import { checkPassword } from '../access/passwords.ts';
-import type { BrokerCounters, BrokerSettings, Client, Peer, Refusal } from '../broker-types.ts';
+import type { BrokerCounters, Client, Peer, Refusal } from '../broker-types.ts';
 import type { OpenRequest, Receiver, Session, Will } from '../store/store.ts';
 import { code } from '../wire/codes.ts';
 import type { Connect, Version } from '../wire/decode.ts';
@@ -32,15 +33,15 @@ export interface Admitted {
   readonly login: Login;
 }
 
-/**
- * How a client has authenticated. It is kept so that the client can be checked again when the password file changes.
- */
+/** What has admitted a client. It is kept so that the client can be judged again when the settings change. */
 export interface Login {
   readonly username: string | undefined;
   /** The stored hash that the client's password has matched. */
   readonly hash: string | undefined;
   /** True if the user name comes from the client's certificate. */
   readonly isCertified: boolean;
+  /** What admits the client without a password file: its certificate or a Connect pipeline, or else `anonymous`. */
+  readonly isVouchedFor: boolean;
 }
 
 const connackCodes: Readonly<Record<Refusal, number>> = {
@@ -69,7 +70,8 @@ export async function admit(
       refused('badCredentials', `The token has no user name in its claim ${broker.settings.usernameClaim}.`),
     );
   }
-  let login: Login = { username, hash: undefined, isCertified: certified !== undefined };
+  const isVouchedFor = broker.hooks.connect !== undefined || peer.certificate !== undefined;
+  let login: Login = { username, hash: undefined, isCertified: certified !== undefined, isVouchedFor };
   const { passwords } = broker.settings;
   if (passwords && username !== undefined && !login.isCertified) {
     const entry = await checkPassword(passwords, { username, password: connect.password }, receiver);
@@ -79,8 +81,9 @@ export async function admit(
     if (entry === 'wrong') return settle(refused('notAuthorized', 'The user is unknown or the password is wrong.'));
     login = { ...login, hash: entry.hash };
   }
-  if (!isCurrent(login, broker.settings))
-    return settle(refused('notAuthorized', 'A user name and a password are required.'));
+  const revocation = revocationOf(login, broker);
+  if (revocation !== null)
+    return settle(refused(revocation.ends === 'spread' ? 'unavailable' : 'notAuthorized', revocation.reason));
   const client: Client = {
     clientId: connect.clientId || `auto-${randomUUID()}`,
     username,
@@ -122,10 +125,28 @@ export async function admit(
   return settle(outcome);
 }
 
-/** Whether the current password file admits the client. True if there is no password file. */
-export function isCurrent({ username, hash, isCertified }: Login, { passwords, anonymous }: BrokerSettings): boolean {
-  if (passwords === undefined || isCertified) return true;
-  return username === undefined ? anonymous : hash !== undefined && passwords.get(username)?.hash === hash;
+/**
+ * Why the broker's current settings refuse this login, or null. Both new and connected clients are judged here. Pipelines
+ * do not run again.
+ */
+export function revocationOf(login: Login, { settings, hooks }: BrokerContext): Revocation | null {
+  const { username, hash, isCertified, isVouchedFor } = login;
+  const { passwords, anonymous, usernameFromCertificate } = settings;
+  if (passwords === undefined) {
+    // A user of a former password file stays if a Connect pipeline has replaced that file.
+    if (anonymous || isVouchedFor || (hash !== undefined && hooks.connect)) return null;
+    return atOnce('The MQTTProxy has no password file, Connect pipeline or client CA, and anonymous is not true.');
+  }
+  if (isCertified && usernameFromCertificate) return null;
+  if (username === undefined) return anonymous ? null : atOnce('A user name and a password are required.');
+  const current = passwords.get(username)?.hash;
+  if (hash === undefined || current === undefined) return atOnce('The password file no longer admits the client.');
+  // A new salt also changes the hash. The broker keeps no passwords, so it cannot tell that from a new password.
+  return current === hash ? null : { reason: "The hash of the user's password has changed.", ends: 'spread' };
+}
+
+function atOnce(reason: string): Revocation {
+  return { reason, ends: 'atOnce' };
 }
 
 /** In seconds. The largest value of MQTT 5 means that the session never expires (3.1.2.11.2). */
@@ -135,9 +156,10 @@ export function requestedExpiry(connect: Connect, version: Version): number {
   return seconds === 0xffff_ffff ? Infinity : seconds;
 }
 
-function screen(broker: BrokerContext, { connect, version, peer, bytes }: Applicant): Refused | undefined {
-  const { settings, hooks } = broker;
+function screen(broker: BrokerContext, { connect, version, bytes }: Applicant): Refused | undefined {
+  const { settings } = broker;
   if (broker.draining) return refused('unavailable', 'The proxy is shutting down.');
+  if (settings.refusesNewClients) return refused('unavailable', 'A Secret or ConfigMap of the broker cannot be read.');
   if (settings.connectionLimit && broker.connectRate.take(settings.connectionLimit, bytes, performance.now()) > 0) {
     return { ...refused('quotaExceeded', 'Too many clients are connecting.'), code: code.connectionRateExceeded };
   }
@@ -147,12 +169,6 @@ function screen(broker: BrokerContext, { connect, version, peer, bytes }: Applic
   if (connect.properties.authenticationMethod !== undefined) {
     const text = 'Enhanced authentication is not supported. Use a password or a client certificate.';
     return { ...refused('badCredentials', text), code: code.badAuthenticationMethod };
-  }
-  if (!hooks.connect && !peer.certificate && !settings.anonymous && !settings.passwords) {
-    return refused(
-      'notAuthorized',
-      'The MQTTProxy has no password file, Connect pipeline or client CA, and anonymous is not true.',
-    );
   }
   return undefined;
 }

@@ -6,10 +6,11 @@
 // so TCP slows the client down and nothing piles up. An idle connection has no timer, parser or buffer of its own.
 
 import type { Duplex } from 'node:stream';
+import type { Revocation } from '#proxy/common/process/reauthorizer.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
 
 import { fixedLimits } from '../broker-settings.ts';
-import type { BrokerSettings, CloseReason, Peer } from '../broker-types.ts';
+import type { CloseReason, Peer } from '../broker-types.ts';
 import type { Answer, Delivery, EndReason, Receiver, Session } from '../store/store.ts';
 import { code, header, Violation } from '../wire/codes.ts';
 import {
@@ -26,7 +27,7 @@ import {
 } from '../wire/decode.ts';
 import { encodeConnack, encodeFarewell } from '../wire/encode.ts';
 import { Inbox } from '../wire/inbox.ts';
-import { admit, type Admitted, isCurrent, type Login, type Refused, requestedExpiry } from './admission.ts';
+import { admit, type Admitted, type Login, type Refused, requestedExpiry, revocationOf } from './admission.ts';
 import { type BrokerContext, closeForStore, type Link } from './context.ts';
 import { PacketWriter } from './packet-writer.ts';
 import { Publisher } from './publisher.ts';
@@ -54,8 +55,6 @@ export class Connection implements Receiver {
   readonly #outbox: PacketWriter;
   #link: Link | undefined;
   #login: Login | undefined;
-  /** The settings that `#login` was last compared with. */
-  #checkedWith: BrokerSettings | undefined;
   #publisher: Publisher | undefined;
   #publishRate: PacketRateLimiter | undefined;
   #retries: Retries | undefined;
@@ -157,8 +156,6 @@ export class Connection implements Receiver {
     const keepAliveMs = (this.#link?.client.keepAliveSeconds ?? 0) * 1500;
     if (!this.#link) {
       if (elapsed > settings.connectTimeoutMs) this.close('connectTimeout');
-    } else if (this.#isRevoked(settings)) {
-      this.close('administrative', code.notAuthorized, 'The password file no longer admits the client.');
     } else if (blockedSince !== undefined && now - blockedSince > settings.writeTimeoutMs) {
       this.close('slowReader');
       this.#stream.destroy();
@@ -216,10 +213,14 @@ export class Connection implements Receiver {
     this.#stream.destroy();
   }
 
-  #isRevoked(settings: BrokerSettings): boolean {
-    if (settings === this.#checkedWith || !this.#login) return false;
-    this.#checkedWith = settings;
-    return !isCurrent(this.#login, settings);
+  /** Why the current settings no longer admit the client, or null. */
+  judge(): Revocation | null {
+    return this.#login && !this.closed ? revocationOf(this.#login, this.#broker) : null;
+  }
+
+  /** Many clients give up after "not authorized". Those that are only asked to log in again must come back. */
+  revoke({ reason, ends }: Revocation): void {
+    this.close('administrative', ends === 'spread' ? code.serverBusy : code.notAuthorized, reason);
   }
 
   #onData(chunk: Buffer): void {
@@ -358,7 +359,10 @@ export class Connection implements Receiver {
         ...(connect.clientId === '' && { assignedClientIdentifier: client.clientId }),
       }),
     );
-    session.resume();
+    // The settings may have changed while the client was waiting for the store.
+    const revocation = this.judge();
+    if (revocation === null) session.resume();
+    else this.revoke(revocation);
   }
 
   #handle(link: Link, size: number): void {

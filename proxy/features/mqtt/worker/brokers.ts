@@ -10,7 +10,7 @@ import { TLSSocket } from 'node:tls';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { addressOf, portOf } from '#proxy/protocols/http/server-context.ts';
-import type { RawService } from '#proxy/listeners/raw-connection.ts';
+import type { RawClient, RawService } from '#proxy/listeners/raw-connection.ts';
 import { keyOfUnit, kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { Peer } from '../broker-types.ts';
 import type { ThreadLink } from '../websocket/thread-link.ts';
@@ -39,7 +39,7 @@ export class Brokers {
     const key = keyOfUnit(name);
     const { webSocketEndpoint } = await import('../websocket/endpoint.ts');
     await this.link();
-    const next = index === 0 && service !== null ? await prepareBroker(service) : null;
+    const next = index === 0 && service !== null ? await prepareBroker(service, this.running.get(key)) : null;
     return {
       commit: () => {
         const former = this.running.get(key);
@@ -90,12 +90,13 @@ export class Brokers {
     for (const link of this.links ?? []) link[Symbol.dispose]();
   }
 
-  private accept(key: string, stream: Duplex, peer: Peer): void {
+  private accept(key: string, stream: Duplex, peer: Peer): RawClient | undefined {
     const running = this.running.get(key);
+    if (running !== undefined) return running.broker.accept(stream, peer);
     const link = this.deps.index === 0 ? undefined : this.links?.[0];
-    if (running !== undefined) running.broker.accept(stream, peer);
-    else if (link === undefined) stream.destroy();
+    if (link === undefined) stream.destroy();
     else link.forward(key, stream, peer);
+    return undefined;
   }
 
   /** The first thread has a link to every other thread. */
@@ -117,9 +118,14 @@ export class Brokers {
   }
 }
 
-async function prepareBroker(configured: BrokerService) {
+/** Throws if the ACL file has a fault. The former version then keeps running, without the logins that were withdrawn. */
+async function prepareBroker(configured: BrokerService, former: RunningBroker | undefined) {
   const { prepareService, starter } = await import('./running-broker.ts');
   const service = prepareService(configured);
+  if (service.aclFault !== undefined) {
+    former?.withdrawLogins(service);
+    throw new Error(`line ${service.aclFault.line} of \`aclFile\` ${service.aclFault.text}`);
+  }
   return { service, start: await starter(service) };
 }
 

@@ -1,6 +1,11 @@
 // One running MQTTProxy: its broker, its store and its pipelines. brokers.ts loads this file when it first needs a broker.
 
-import { type PasswordFile, readAclFile, readPasswordFile } from '#proxy/common/contract/mosquitto-files.ts';
+import {
+  type LineFault,
+  type PasswordFile,
+  readAclFile,
+  readPasswordFile,
+} from '#proxy/common/contract/mosquitto-files.ts';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
@@ -34,6 +39,8 @@ export interface RunningDeps {
 export interface PreparedService extends BrokerService {
   readonly passwords: PasswordFile['users'] | undefined;
   readonly acl: Acl | undefined;
+  /** If set, `acl` must not be used. */
+  readonly aclFault: LineFault | undefined;
 }
 
 type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | undefined };
@@ -41,14 +48,11 @@ type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | 
 /** Minimum interval between log lines about errors, which clients may be able to repeat. */
 const quietMs = 10_000;
 
-/** Throws if the ACL file has a fault, so that the previous version of the broker keeps running. */
 export function prepareService(service: BrokerService): PreparedService {
   const { passwordFile, aclFile } = service;
   const rules = aclFile === undefined ? undefined : readAclFile(aclFile);
-  const [fault] = rules?.faults ?? [];
-  if (fault !== undefined) throw new Error(`line ${fault.line} of \`aclFile\` ${fault.text}`);
   const passwords = passwordFile === undefined ? undefined : readPasswordFile(passwordFile).users;
-  return { ...service, passwords, acl: rules && new Acl(rules) };
+  return { ...service, passwords, acl: rules && new Acl(rules), aclFault: rules?.faults[0] };
 }
 
 /** Loads what the service needs. The returned function takes the object's `namespace/name` and starts the broker. */
@@ -86,19 +90,16 @@ export class RunningBroker {
   readonly storeDrops: Record<DropReason, number> = { queueFull: 0, expired: 0, tooLarge: 0, sessionEnded: 0 };
   private readonly object: string;
   private readonly deps: RunningDeps;
-  private readonly redis: BrokerService['redis'];
-  private readonly sqlite: BrokerService['sqlite'];
-  /** The ACL also applies while the broker is suspended. */
-  private acl: Acl | undefined;
+  /** Its ACL also applies while the broker is suspended. */
+  private service: PreparedService;
+  private isSuspended = false;
   private readonly logThrottle = new Throttle(quietMs);
 
   constructor(object: string, service: PreparedService, deps: RunningDeps, openStore: OpenStore) {
     this.object = `MQTTProxy ${object}`;
     this.deps = deps;
-    this.redis = service.redis;
-    this.sqlite = service.sqlite;
+    this.service = service;
     this.shared = service.redis !== undefined;
-    this.acl = service.acl;
     const log = new BrokerLog(deps.log, this.object, () => performance.now());
     this.store = openStore({
       limits: service.limits,
@@ -106,7 +107,7 @@ export class RunningBroker {
       onDrop: (reason, count) => void (this.storeDrops[reason] += count),
       onFullQueue: (clientId, outcome) => log.fullQueue(clientId, outcome),
       mayRead: (client, topic) => {
-        if (this.acl === undefined || this.acl.allows(client, 'read', topic)) return true;
+        if (this.service.acl?.allows(client, 'read', topic) !== false) return true;
         log.withheld(client.clientId, topic);
         return false;
       },
@@ -120,17 +121,27 @@ export class RunningBroker {
     });
   }
 
-  /** Applies an edit without closing a connection. Returns false if it needs another store, and so a new broker. */
+  /** Applies an edit. Returns false if it needs another store, and so a new broker. */
   update(service: PreparedService): boolean {
-    if (!sameValue(service.redis, this.redis) || service.sqlite !== this.sqlite) return false;
-    this.acl = service.acl;
+    if (!sameValue(service.redis, this.service.redis) || service.sqlite !== this.service.sqlite) return false;
+    this.service = service;
+    this.isSuspended = false;
     this.store.setLimits(service.limits);
     this.broker.configure(settingsOf(service), this.hooksOf(service));
     return true;
   }
 
+  /** For an edit that cannot be applied: from now on, a client needs a login that both versions admit. */
+  withdrawLogins(edited: PreparedService): void {
+    const { service } = this;
+    if (this.isSuspended) return;
+    const anonymous = service.anonymous && edited.anonymous;
+    this.update({ ...service, anonymous, passwords: commonPasswords(service, edited) });
+  }
+
   /** Serves no client until the next update. Wills are refused too, because no pipeline could check them. */
   suspend(): void {
+    this.isSuspended = true;
     this.broker.configure(defaultBrokerSettings, {
       connect: unavailable,
       publish: unavailable,
@@ -165,12 +176,24 @@ export class RunningBroker {
   }
 }
 
+/** The password file with the users whom both versions admit. */
+function commonPasswords(former: PreparedService, edited: PreparedService): PreparedService['passwords'] {
+  if (former.passwords === undefined) return admitsAnyName(former) ? edited.passwords : undefined;
+  if (admitsAnyName(edited)) return former.passwords;
+  return new Map([...former.passwords].filter(([name, { hash }]) => edited.passwords?.get(name)?.hash === hash));
+}
+
+function admitsAnyName({ passwords, anonymous, pipelines }: PreparedService): boolean {
+  return passwords === undefined && (anonymous || pipelines.Connect !== undefined);
+}
+
 function settingsOf(service: PreparedService): BrokerSettings {
   const { anonymous, brokerMode, maxConnections, maxPacketBytes, retryIntervalMs } = service;
   const { connectionLimit, clientPublishLimit, usernameClaim, protectsSessions = false } = service;
   const limits = { maxConnections, maxPacketBytes, connectionLimit, clientPublishLimit };
   return {
     ...defaultBrokerSettings,
+    refusesNewClients: service.refusesNewClients === true,
     anonymous,
     usernameClaim,
     usernameFromCertificate: service.usernameFromCertificate === true,

@@ -2,10 +2,12 @@
 // form of the unit, or nothing. The functions are pure.
 
 import type { ConsumersContent } from '#proxy/common/contract/units/consumers-unit.ts';
-import type { AnyUnit, OwnerContent } from '#proxy/common/contract/units/units.ts';
+import type { AnyUnit, OwnerContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { placeholdersIn, withoutPlaceholders } from '#proxy/common/contract/units/unread.ts';
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+
+type BrokerContent = Unit<'broker'>['content'];
 
 export interface Resolution {
   /** Null if the unit must not run. Whatever refers to a missing unit responds with 503. */
@@ -28,6 +30,8 @@ export function resolveInputs(
   if (placeholders.length === 0) return { content, isClosed: false };
   if (running !== undefined && placeholders.every(isUnchanged) && matches(content, running.content))
     return { content: running.content, isClosed: false };
+  if (offered.kind === 'broker' && running?.kind === 'broker')
+    return { content: closedBroker(offered.content, running.content), isClosed: true };
   return { content: owner && closedOwner(owner), isClosed: true };
 }
 
@@ -68,6 +72,21 @@ function closedOwner({ tls, stream, ...others }: OwnerContent): OwnerContent {
     ...(tls && { tls: hasPlaceholder(clients) ? otherTls : tls }),
     ...(stream && { stream: hasPlaceholder(stream) ? { ...stream, backends: [] } : stream }),
   };
+}
+
+/**
+ * An unread input disconnects nobody and loses no session. So the broker keeps its former values for the unread fields,
+ * but admits no new client with them.
+ */
+function closedBroker(offered: BrokerContent, { service: former }: BrokerContent): BrokerContent {
+  if (offered.service === null || former === null) return { ...offered, service: null };
+  const service = { ...offered.service, refusesNewClients: true as const };
+  for (const field of ['passwordFile', 'aclFile', 'redis'] as const) {
+    if (!hasPlaceholder(service[field])) continue;
+    if (former[field] === undefined) delete service[field];
+    else Object.assign(service, { [field]: former[field] });
+  }
+  return { ...offered, service };
 }
 
 /** Lists that objects other than the referrer contribute to. Their items are compared one by one. */

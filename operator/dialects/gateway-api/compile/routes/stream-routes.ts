@@ -8,6 +8,7 @@ import { type CellKind, levels, type Reader } from '#operator/compile/engine/gra
 import { type Parsed, objects } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { type StreamPlan, streamUnits } from '#operator/compile/routes/stream-units.ts';
+import { grantedServices } from '#operator/compile/tenancy/grants.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
@@ -89,6 +90,7 @@ function listenerUnits(compiling: Compiling, attached: AttachedListener): Compil
   if (shares.some(({ isTaken }) => !isTaken) && backends.some(({ endpoints }) => endpoints !== null))
     compiling.serving.add(listener);
   const exceptHosts = [...new Set(shares.flatMap(({ except }) => except))];
+  const grants = grantedServices(read, source.origin);
   const isGuarded = mode === 'terminate' && listener.placement.kind === 'shared' && isStrict(read);
   const plan: StreamPlan = {
     name: `${keyOf(route)}/${listener.gateway}/${listener.name}`,
@@ -96,7 +98,13 @@ function listenerUnits(compiling: Compiling, attached: AttachedListener): Compil
     precedence: { rank: 1, createdAt: route.createdAt, key: `${route.namespace}/${route.name} ${route.kind}` },
     hosts: shares.flatMap(({ hostname }) => hostMatchOf(hostname) ?? []),
     ipFilter,
-    stream: { ...settings, mode, backends, ...(exceptHosts.length === 0 ? {} : { exceptHosts }) },
+    stream: {
+      ...settings,
+      mode,
+      backends,
+      ...(exceptHosts.length > 0 && { exceptHosts }),
+      ...(grants.length > 0 && { grants }),
+    },
     certificateNamespaces: isGuarded ? certificateNamespaces(route.namespace, [attached]) : undefined,
   };
   return streamUnits(plan, source);

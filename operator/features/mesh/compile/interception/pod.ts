@@ -11,7 +11,7 @@ import { podMember, sidecarAudience, sidecarListener } from '#proxy/common/contr
 import type { PortPolicy, PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
-import { unitName, meshUnit } from '#proxy/common/contract/units/names.ts';
+import { forbiddenPart, meshUnit, unitName } from '#proxy/common/contract/units/names.ts';
 import { answer, compileFilters, type MeshFilter, transparent } from '../pipeline.ts';
 import { incomingPaths } from '../security.ts';
 import { listenerContent } from '../sidecar.ts';
@@ -120,7 +120,7 @@ function compilePort(
   ]);
   let refusal: string | null = null;
   const forbidden = (): string | null =>
-    (refusal ??= pipeline('/forbidden', [
+    (refusal ??= pipeline(`/${forbiddenPart}`, [
       answer(403, `Service ${title} does not allow this caller to use this method and path.`),
     ]));
   // An invalid ServiceMesh may be meant to guard this Pod, so no sidecar is admitted.

@@ -1,0 +1,60 @@
+// A running call that a sidecar has passed to its application. If the caller loses its right, the call ends after the drain
+// of tunnels, so that a short call can still finish. The requests of the gateway's own routes are judged only once.
+
+import type { Revocation } from '#proxy/common/process/reauthorizer.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Body, BodySink, Exchange, Peer, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { grpcTrailers } from '#proxy/protocols/exchange/grpc.ts';
+import { grpcStatusIn } from '#proxy/protocols/exchange/outcome.ts';
+import type { GrpcStatus } from './grpc-status.ts';
+import { endEarly, type LimitedRequest } from './request-limits.ts';
+import type { OpenTunnel } from './tunnels.ts';
+
+/** Returns why a new call with this head would be refused, or null. It may change `head`. */
+export type CallJudge = (head: RequestHead, peer: Peer) => string | null;
+
+/** The part of a RequestRun that is needed here. The fields are explained there. */
+interface RunningCall extends LimitedRequest {
+  readonly method: string;
+  readonly target: string;
+  readonly grpcStatus: GrpcStatus | null;
+}
+
+export class IncomingCall implements OpenTunnel {
+  private readonly run: RunningCall;
+  private readonly refusalOf: CallJudge;
+  private status = 0;
+  private body: Body | null = null;
+
+  constructor(run: RunningCall, refusalOf: CallJudge) {
+    this.run = run;
+    this.refusalOf = refusalOf;
+  }
+
+  onResponse(status: number, body: Body | null): void {
+    this.status = status;
+    this.body = body;
+  }
+
+  judge(): Revocation | null {
+    const { exchange, method, target } = this.run;
+    const reason = this.refusalOf({ ...exchange.head, method, target }, exchange.peer);
+    return reason === null ? null : { reason, ends: 'afterDrain' };
+  }
+
+  end({ reason }: Revocation): void {
+    const { run, body } = this;
+    // An exchange is the sink of its response's body.
+    const exchange: Exchange & Partial<BodySink> = run.exchange;
+    const cause = new ProxyError('IpDenied', reason);
+    endEarly(run, cause);
+    if (body === null) return;
+    if (this.status === 101) return exchange.endTunnel?.();
+    body.cancel(cause);
+    // Only gRPC can give a reason in the middle of a response, and only if the response has no declared length.
+    if (run.grpcStatus === null || body.length >= 0) return exchange.error?.(cause);
+    const trailers = grpcTrailers(cause.code);
+    run.grpcStatus.code = grpcStatusIn(trailers);
+    exchange.end?.(trailers);
+  }
+}
