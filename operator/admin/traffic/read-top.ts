@@ -4,7 +4,7 @@ import { sumStats, type TrafficStats, type Rate } from './stats.ts';
 import type { AskFleet, MissingAnswer } from '#operator/fleet/publish/ask-fleet.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import type { Store } from '#operator/control/store.ts';
-import { overloadKind, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { lacksDegraded, overloadKind, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { stepSeconds, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -78,7 +78,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     problems,
     badChanges: badChangesOf(sources, matches),
     activeRoutes: active === 0 ? 'none' : active < candidates ? 'few' : 'many',
-    live: { ...live, states: states.filter(({ degraded }) => degraded) },
+    live: { ...live, states: states.filter(({ degraded }) => degraded), truncated: lacksDegraded(live) },
     brokers: states.filter(({ kind, degraded }) => kind === 'broker' && !degraded),
     mesh,
     broken: brokenOf(sources, matches),

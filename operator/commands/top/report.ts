@@ -84,6 +84,9 @@ export function problemLines(page: TopPage, now: number): Line[] {
     ...shortened(states, states.length, 'are listed by `easegress status --debug`').map((text) =>
       labelled('STATE', text),
     ),
+    ...(live.truncated
+      ? [labelled('STATE', 'the proxies have more problems than they can list; their metrics show the rest')]
+      : []),
     ...shortened(objects, count, rest).map((text) => labelled('OBJECT', text)),
     ...shortened(restarts, restarts.length, 'are listed by `easegress status`').map((text) =>
       labelled('RESTARTED', text, 'yellow'),
@@ -109,7 +112,9 @@ function noProblemsLine({ activeRoutes, missing, isPartial, live, broken, mesh }
       ? 'No route fails or has become slower'
       : 'No route fails, and none of the busiest or slowest has become slower';
   const isClear =
-    where === '' && live.states.length + broken.count + (mesh?.troubledCount ?? 0) + (mesh?.failingCount ?? 0) === 0;
+    where === '' &&
+    !live.truncated &&
+    live.states.length + broken.count + (mesh?.troubledCount ?? 0) + (mesh?.failingCount ?? 0) === 0;
   return { text: `${verdict}${where}.`, ...(isClear && { style: 'green' }) };
 }
 

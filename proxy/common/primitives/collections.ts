@@ -34,6 +34,18 @@ export function evictOldest<K>(entries: Map<K, unknown> | Set<K>, max: number): 
   }
 }
 
+/**
+ * Lets groups take turns: the first item of each group, then the second of each, and so on. If the result is cut, only
+ * the largest groups lose items.
+ */
+export function inTurns<T>(items: Iterable<T>, groupOf: (item: T) => string): T[] {
+  const rounds: T[][] = [];
+  for (const group of Map.groupBy(items, groupOf).values()) {
+    for (const [round, item] of group.entries()) (rounds[round] ??= []).push(item);
+  }
+  return rounds.flat();
+}
+
 /** Computes the result once for each object, and keeps it for as long as the object lives. */
 export function memoized<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const results = new WeakMap<K, V>();

@@ -1,6 +1,7 @@
 // Prepares a change in the main thread before the data threads see it: determines where its listeners bind, resolves
 // its names, and assigns counter slots to its units.
 
+import { inTurns } from '#proxy/common/primitives/collections.ts';
 import type { Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
@@ -49,8 +50,8 @@ export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Up
       "the proxy hit an internal error; report this bug with the stack from the proxy's log",
     );
   /** Runs a step for each unit that is not rejected yet, and rejects the units for which a bug throws. */
-  const forEachOffered = (step: (unit: WireUnit) => void): void => {
-    for (const unit of offeredUnits())
+  const forEachOffered = (step: (unit: WireUnit) => void, units = offeredUnits()): void => {
+    for (const unit of units)
       contain(
         unitOwner(unit),
         () => step(unit),
@@ -78,12 +79,14 @@ export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Up
   forEachOffered((unit) => namesOfUnit(unit).forEach((name) => names.add(name)));
   const [resolved] = await Promise.all([resolveNames(names, deps), deps.events.load(offeredUnits())]);
   const series: Record<string, number> = {};
+  // Namespaces take turns, so that a new proxy has metrics for the small ones even if a large one exceeds --max-series.
+  const byNamespace = inTurns(offeredUnits(), ({ origins }) => origins[0]?.namespace ?? '');
   forEachOffered((unit) => {
     const family = familyOf(unit);
     const slot = family === null ? null : deps.series.assign(unit.name, family, labelOf(unit));
     if (slot !== null) series[unit.name] = slot;
     Object.assign(series, deps.events.assign([unit]));
-  });
+  }, byNamespace);
   const offered = { ...change, upserts: offeredUnits() };
   return {
     change,

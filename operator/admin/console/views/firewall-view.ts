@@ -8,7 +8,7 @@ import { wafSchema } from '#proxy/filters/schemas.ts';
 import type { ConsoleReads, FirewallRow } from '../api.ts';
 import { objectOf } from './catalogue.ts';
 import { coverageOf, type listQuery, matcher, pageOf } from './listing.ts';
-import { firstTroubles, readTroubles } from './troubles.ts';
+import { firstTroubles, readTroubles, unreportedKind } from './troubles.ts';
 import type { ViewContext } from './view-context.ts';
 
 export function visibleFirewalls({ catalogue, rights }: ViewContext): Unit<'pipeline'>[] {
@@ -46,6 +46,8 @@ export async function listHits(
     ...pageOf(rows, query, (row) => row),
     coverage: coverageOf({ proxies: answers.length, missing, isPartial }, context.rights),
     requests: answers.every(({ value }) => value.inspections !== undefined) ? requests : null,
-    gaps: firstTroubles(troubles.filter(({ kind }) => kind === firewallStateKind)),
+    gaps: firstTroubles(
+      troubles.filter(({ kind, unit }) => kind === firewallStateKind || (kind === unreportedKind && units.has(unit))),
+    ),
   };
 }

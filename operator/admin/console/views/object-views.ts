@@ -4,7 +4,6 @@ import { z } from 'zod';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
-import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
 import { apiVersionOf, type Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
@@ -18,7 +17,7 @@ import { routesWithTraffic, stepTraffic } from './stats-views.ts';
 import { flowOf } from './flow.ts';
 import { distinct, findingOf, listQuery, matcher, pageOf } from './listing.ts';
 import { stateRow } from './state-text.ts';
-import { readTroubles } from './troubles.ts';
+import { readStates, readTroubles } from './troubles.ts';
 import type { ViewContext } from './view-context.ts';
 import { byActivity, graphQuery } from './graph-view.ts';
 
@@ -32,10 +31,10 @@ export const objectQuery = z.object({ kind: z.string(), namespace: z.string().de
 
 export async function objectRows(context: ViewContext): Promise<ObjectRow[]> {
   const { catalogue, control, rights } = context;
-  const troubles = new Map((await readTroubles(context)).map(({ object, text }) => [object && keyOf(object), text]));
+  const troubles = Map.groupBy(await readTroubles(context), ({ object }) => object && keyOf(object));
   return catalogue.objects
     .filter((object) => rights.object(object) && isListable(object, control))
-    .map((object) => rowOf(context, object, troubles.get(keyOf(object))));
+    .map((object) => rowOf(context, object, troubles.get(keyOf(object))?.[0]?.text));
 }
 
 export async function listObjects(context: ViewContext, query: z.infer<typeof objectsQuery>): Promise<ObjectListing> {
@@ -160,8 +159,8 @@ function rowOf(context: ViewContext, object: RawObject, trouble: string | undefi
 }
 
 async function statesOf(context: ViewContext, units: readonly AnyUnit[]): Promise<ObjectDetail['states']> {
-  const { catalogue, control } = context;
-  const page = await askStates(control.askFleet);
+  const { catalogue } = context;
+  const page = await readStates(context);
   const names = new Set(units.map(({ name }) => name));
   const own = page.states.filter(({ unit }) => names.has(unit)).toSorted((a, b) => +b.degraded - +a.degraded);
   // The state of a healthy broker is left out, because it only repeats the numbers of the MQTT view.

@@ -88,7 +88,8 @@ export async function listBrokers(context: ViewContext, query: Query): Promise<L
       id: unit.name,
       object: objectOf(unit),
       listeners: listeners.map(({ name }) => catalogue.listenerLabel(name)),
-      isRunning: own.length > 0,
+      // The state of a healthy broker is the first to be cut from a full list.
+      isRunning: own.length > 0 || (page.truncated && (histories[index]?.points.length ?? 0) > 0),
       states: own.filter(({ degraded }) => degraded).map((state) => stateRow(context, state, 1)),
       latest: histories[index]?.points.at(-1) ?? null,
     };

@@ -1,7 +1,12 @@
 // Degraded live states, such as an ejected server or a firewall that skips requests. Traffic statistics do not show these
 // states, so a view must read them before it reports an object or a route as healthy.
 
-import { overloadKind } from '#proxy/common/contract/reports/live-state.ts';
+import {
+  lacksDegraded,
+  mayHideUnits,
+  overloadKind,
+  type StatesPage,
+} from '#proxy/common/contract/reports/live-state.ts';
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
 import type { Listing, Trouble } from '../api.ts';
 import { maySee, objectOf } from './catalogue.ts';
@@ -14,9 +19,44 @@ export interface UnitTrouble extends Trouble {
   readonly kind: string;
 }
 
-/** Returns the degraded states of the units that the viewer may see. */
-export async function readTroubles({ catalogue, control, now, rights }: ViewContext): Promise<UnitTrouble[]> {
+/** The `kind` of the state that stands for those which found no room in the proxies' list. */
+export const unreportedKind = 'unreported';
+
+/** The states of the proxies, and a degraded one for each pipeline whose states may have been cut from their list. */
+export async function readStates({ catalogue, control }: ViewContext): Promise<StatesPage> {
   const page = await askStates(control.askFleet);
+  if (!lacksDegraded(page)) return page;
+  const isHidden = mayHideUnits(page);
+  const unknown = {
+    object: '',
+    pool: '',
+    kind: unreportedKind,
+    subject: 'its state',
+    state: 'unknown',
+    degraded: true,
+    reason: 'more objects have problems than the proxies can list',
+    until: null,
+    proxies: page.proxies,
+    hosts: page.states[0]?.hosts ?? [],
+  };
+  const hidden = catalogue.all('pipeline').filter(({ name }) => isHidden(name));
+  return { ...page, states: [...page.states, ...hidden.map(({ name }) => ({ ...unknown, unit: name }))] };
+}
+
+/** Returns the degraded states of the units that the viewer may see. */
+export async function readTroubles(context: ViewContext): Promise<UnitTrouble[]> {
+  return troublesOf(context, await readStates(context));
+}
+
+/** For the start page, which says once that the list is cut. */
+export async function listTroubles(context: ViewContext): Promise<Listing<Trouble>> {
+  const page = await askStates(context.control.askFleet);
+  const text = 'The proxies have more problems than they can list, so some are not shown';
+  const { rows, total } = firstTroubles(troublesOf(context, page));
+  return lacksDegraded(page) ? { rows: [...rows, { text, object: null }], total: total + 1 } : { rows, total };
+}
+
+function troublesOf({ catalogue, now, rights }: ViewContext, page: StatesPage): UnitTrouble[] {
   return page.states.flatMap((state) => {
     const unit = catalogue.unit(state.unit);
     if (!state.degraded || unit === undefined || !maySee(rights, unit)) return [];

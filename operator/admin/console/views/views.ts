@@ -14,7 +14,7 @@ import { changesQuery, listChanges } from './changes-view.ts';
 import { explainBody, explainRequest } from './explain-view.ts';
 import { listApiProblems } from './api-problems-view.ts';
 import { listHits } from './firewall-view.ts';
-import { firstTroubles, readTroubles } from './troubles.ts';
+import { listTroubles } from './troubles.ts';
 import { statsQuery, showStats } from './stats-views.ts';
 import { listCertificates, listProxies, showOverview } from './fleet-views.ts';
 import { graphQuery, showGraph } from './graph-view.ts';
@@ -49,7 +49,7 @@ const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/sample': view(sampleQuery, listSample),
   '/api/problems': view(noQuery, listProblems),
   '/api/changes': view(changesQuery, listChanges),
-  '/api/troubles': view(noQuery, async (context) => firstTroubles(await readTroubles(context))),
+  '/api/troubles': view(noQuery, listTroubles),
   '/api/proxies': view(noQuery, listProxies),
   '/api/mesh': view(listQuery, listMesh),
   '/api/calls': view(listQuery, listCalls),

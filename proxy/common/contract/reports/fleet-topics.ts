@@ -15,7 +15,7 @@ import {
   silentAfterMs,
   type Demand,
 } from './function-demand.ts';
-import { joinStates, maxStates, reportedState, type ReportedState } from './live-state.ts';
+import { byUrgency, joinStates, maxStates, reportedState, type ReportedState } from './live-state.ts';
 import { maxReportBytes } from '../messages.ts';
 import { withOwnAddress } from './quic-ports.ts';
 import { dataMessage, joinMessages, type DataMessage } from './shared-data.ts';
@@ -30,6 +30,8 @@ interface Merge<V> {
   readonly join: (a: V, b: V, key: string) => V;
   /** Keys with a higher rank are kept first. */
   readonly rank: (value: V, key: string) => number;
+  /** Changes the order of the ranked entries, before those over the limit are dropped. */
+  readonly reorder?: (entries: [key: string, value: V][]) => [key: string, value: V][];
   /** The value after `ms` milliseconds have passed. */
   readonly later: (value: V, ms: number, key: string) => V;
 }
@@ -62,7 +64,8 @@ export const merges = {
   state: {
     value: reportedState,
     join: joinStates,
-    rank: ({ degraded }) => Number(degraded),
+    rank: () => 0,
+    reorder: (entries) => byUrgency(entries, ([, state]) => state),
     later: same,
   } satisfies Merge<ReportedState>,
   rateUse: { value: rateUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<RateUse>,
@@ -179,7 +182,7 @@ export interface Merged {
 
 export function mergeValues({ merge, maxKeys }: FleetTopic, parts: Iterable<Part>): Merged {
   // Each value was validated by the schema of this same merge.
-  const { join, rank, later } = merges[merge] as unknown as Merge<unknown>;
+  const { join, rank, reorder = same, later } = merges[merge] as unknown as Merge<unknown>;
   const joined = new Map<string, unknown>();
   for (const { values, ageMs } of parts) {
     for (const [key, value] of Object.entries(values)) {
@@ -187,8 +190,8 @@ export function mergeValues({ merge, maxKeys }: FleetTopic, parts: Iterable<Part
       joined.set(key, joined.has(key) ? join(joined.get(key), now, key) : now);
     }
   }
-  const busiest = [...joined].toSorted(([keyA, a], [keyB, b]) => rank(b, keyB) - rank(a, keyA)).slice(0, maxKeys);
-  const kept = withinBytes(busiest);
+  const busiest = [...joined].toSorted(([keyA, a], [keyB, b]) => rank(b, keyB) - rank(a, keyA));
+  const kept = withinBytes(reorder(busiest).slice(0, maxKeys));
   return { values: Object.fromEntries(kept), dropped: joined.size - kept.length };
 }
 

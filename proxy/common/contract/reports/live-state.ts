@@ -5,6 +5,8 @@
 //        LiveState          UnitState     ReportedState   merged
 
 import { z } from 'zod';
+import { inTurns } from '#proxy/common/primitives/collections.ts';
+import { namespaceOfUnit } from '../units/names.ts';
 
 /** Reads as "<subject> is <state>: <reason>". Normal states, such as a healthy server, are not reported. */
 export interface LiveState {
@@ -72,14 +74,39 @@ export function joinStates(a: ReportedState, b: ReportedState): ReportedState {
   return { ...a, proxies: a.proxies + b.proxies, hosts: [...a.hosts, ...b.hosts].slice(0, maxNamedProxies) };
 }
 
-/** At most `maxStates`, degraded ones first. */
-export function mostUrgent<S extends LiveState>(states: Iterable<S>): S[] {
-  const degraded: S[] = [];
-  const others: S[] = [];
-  for (const state of states) {
-    if (state.degraded) degraded.push(state);
-    else if (others.length < maxStates) others.push(state);
-    if (degraded.length === maxStates) break;
-  }
-  return [...degraded, ...others].slice(0, maxStates);
+/** At most `maxStates`, in the order of byUrgency(). */
+export function mostUrgent<S extends UnitState>(states: Iterable<S>): S[] {
+  return byUrgency([...states], (state) => state).slice(0, maxStates);
+}
+
+/**
+ * The order in which states get room in a list: degraded ones first. Namespaces take turns, and so do the units of a
+ * namespace, so that the failing servers of one large pool hide nobody else's state.
+ */
+export function byUrgency<T>(items: readonly T[], stateOf: (item: T) => Pick<UnitState, 'unit' | 'degraded'>): T[] {
+  return [true, false].flatMap((degraded) => {
+    const alike = items.filter((item) => stateOf(item).degraded === degraded);
+    const byUnit = inTurns(alike, (item) => stateOf(item).unit);
+    return inTurns(byUnit, (item) => namespaceOfUnit(stateOf(item).unit));
+  });
+}
+
+/** Whether degraded states may be missing. A list that is mostly filled with harmless states has had room for them all. */
+export function lacksDegraded({ states, truncated }: StatesPage): boolean {
+  return truncated && states.filter(({ degraded }) => degraded).length > states.length / 2;
+}
+
+/**
+ * Returns a test for whether a unit that has no state in the list may be degraded all the same. Because of the turns,
+ * that takes a namespace which has used its whole share, mostly for states of different units.
+ */
+export function mayHideUnits(page: StatesPage): (unit: string) => boolean {
+  if (!lacksDegraded(page)) return () => false;
+  const units = page.states.filter(({ degraded }) => degraded).map(({ unit }) => unit);
+  const byNamespace = Map.groupBy(units, namespaceOfUnit);
+  const share = Math.max(...Array.from(byNamespace.values(), ({ length }) => length)) - 1;
+  return (unit) => {
+    const listed = byNamespace.get(namespaceOfUnit(unit)) ?? [];
+    return !listed.includes(unit) && listed.length >= share && new Set(listed).size >= listed.length / 2;
+  };
 }

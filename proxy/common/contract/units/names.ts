@@ -55,6 +55,12 @@ export function scopeOfUnit(unit: string): string {
   return unit.split('/', 2)[1] ?? '';
 }
 
+/** For a pipeline, upstream or broker, whose key begins with a namespace, or with a kind of object and then a namespace. */
+export function namespaceOfUnit(unit: string): string {
+  const [, first = '', second = ''] = unit.split('/', 3);
+  return /^[A-Z]/.test(first) ? second : first;
+}
+
 /** The index for the rule of an HTTPServer, the host for an automatic certificate, and the port for endpoints. */
 export function lastPartOfUnit(unit: string): string {
   return unit.slice(unit.lastIndexOf('/') + 1);

@@ -44,3 +44,24 @@ it('keeps degraded states when there are too many, and fits them into a report',
   expect(Object.values(values)[0]).toMatchObject({ unit: 'u', proxies: 2 });
   expect(isFull(fleetTopics.states, values)).toBe(true);
 });
+
+it('lets namespaces take turns, and the pools of a namespace too, in a proxy and in the merged list', async () => {
+  const servers = (proxy: string) =>
+    Array.from({ length: 2000 }, (_, n) => ({
+      ...ejected,
+      unit: 'upstream/blog/large/proxy/0',
+      subject: `${proxy} ${n}`,
+    }));
+  const others = ['upstream/blog/small/proxy/0', 'upstream/Ingress/shop/web/app/proxy/0'];
+  const parts = await Promise.all([
+    statesOf(servers('first')).part(),
+    statesOf([...servers('second'), ...others.map((unit) => ({ ...ejected, unit }))]).part(),
+  ]);
+  const { values } = mergeValues(
+    fleetTopics.states,
+    parts.map((part) => ({ values: part, ageMs: 0 })),
+  );
+  expect(Object.values(values)).toEqual(
+    expect.arrayContaining(others.map((unit) => expect.objectContaining({ unit }))),
+  );
+});
