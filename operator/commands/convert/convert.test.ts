@@ -33,6 +33,17 @@ describe('easegress convert ingress', () => {
     });
   });
 
+  it.each([
+    [{ spec: { rules: [{ host: 'old' }] } }, 1, 'it redirects the whole host old; give its rule the path `/`'],
+    [{ paths: { '/a': 'app' } }, 0, 'requests for old that match no path are no longer redirected'],
+    [{ paths: { '/': 'app' } }, 0, ''],
+  ])('says what becomes of the redirect of a host with %j', async (more, expected, message) => {
+    const old = nginxIngress('old', { 'permanent-redirect': 'https://new.test/' }, more);
+    const { code, err } = await convert([old], '--nginx-class=nginx');
+    const said = /(?:it redirects|requests for).*/.exec(err)?.[0] ?? '';
+    expect({ code, said }).toEqual({ code: expected, said: message && expect.stringContaining(message) });
+  });
+
   it('attaches routes to an existing Gateway, and names the certificates that it needs', async () => {
     const tls = [{ hosts: ['a.test'], secretName: 'a' }];
     const { err, written } = await convert([ingress('web', { rules, tls })], '--gateway', 'infra/main');

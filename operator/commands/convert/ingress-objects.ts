@@ -2,11 +2,12 @@
 // They refer to nothing that another conversion writes, so Ingresses can be converted and applied one by one.
 
 import { anyHost, hostsOfIngress, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
+import { answersAtRoot } from '#operator/dialects/ingress/nginx/compile/claims.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { differencesOf, lostBackendPolicies, lostGlobalFilters, obstaclesOf } from './limits.ts';
 import { Names } from './names.ts';
 import { RuleWriter } from './rules.ts';
-import type { ReadIngress, Survey } from './survey.ts';
+import { type ReadIngress, rootKey, type Survey } from './survey.ts';
 
 export interface Context {
   readonly survey: Survey;
@@ -47,7 +48,12 @@ export function convertIngress(ingress: ReadIngress, context: Context): Conversi
     .map((host) => siteOf(ingress, host, writer.rulesOf(host), context))
     .filter(({ rules }) => rules.length > 0);
   const obstacles = [...writer.obstacles, ...tlsObstacles(ingress, sites, context)];
-  if (sites.length === 0) obstacles.push('it has no path that gets requests');
+  const redirected = redirectedHosts(ingress, context.survey);
+  for (const host of redirected.filter((one) => !sites.some((site) => site.host === one)))
+    obstacles.push(
+      `it redirects the whole host ${host}; give its rule the path \`/\`, with any backend, and convert it again`,
+    );
+  if (sites.length === 0 && redirected.length === 0) obstacles.push('it has no path that gets requests');
   if (obstacles.length > 0) return refused(obstacles);
   const { parent, gateways } = gatewayOf(ingress, sites, context);
   const secured = sites.filter(({ tls }) => tls).map(({ host }) => host);
@@ -64,9 +70,24 @@ export function convertIngress(ingress: ReadIngress, context: Context): Conversi
         ...lostBackendPolicies(ingress, context.survey),
         ...writer.differences,
         ...elsewhere,
+        ...redirected.map(
+          (host) => `requests for ${host} that match no path are no longer redirected; add the path \`/\``,
+        ),
       ]),
     ],
   };
+}
+
+/** The hosts on which the Ingress redirects the requests that no path matches. */
+function redirectedHosts(ingress: ReadIngress, survey: Survey): string[] {
+  const { nginx, rules, defaultBackend } = ingress.spec;
+  // The rule for a default backend keeps a `permanent-redirect` or `temporal-redirect`.
+  if (nginx === null || (defaultBackend !== null && nginx.route.redirect !== null)) return [];
+  return [...hostsOfIngress(ingress.spec).keys()].filter((host) => {
+    if (host === anyHost || !answersAtRoot(nginx, rules, host)) return false;
+    const { members, winners } = survey.host(host);
+    return !winners.has(rootKey) && (!nginx.isNginxClass || members[0] === ingress);
+  });
 }
 
 /** A canary gets no routes of its own. Its backends are added to the routes of the stable Ingresses. */

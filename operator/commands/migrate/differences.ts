@@ -4,6 +4,7 @@
 
 import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import type { Annotations } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
+import { isRedirectTarget } from '#operator/dialects/ingress/nginx/annotations/rewrite.ts';
 import { parseFlag, parseSize } from '#operator/dialects/ingress/nginx/annotations/values.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -92,8 +93,13 @@ const differences: readonly Rule[] = [
   [
     'unmatched-paths',
     'requests that no path matches get 404, without a login, an error page or a redirect to HTTPS; add the path `/` to keep those',
-    (ingress) =>
-      ingress.lacksRoot && (ingress.hasTls || hasAny('auth-url', 'auth-type', 'custom-http-errors')(ingress)),
+    (ingress) => {
+      const { lacksRoot, hasTls, option } = ingress;
+      const redirects =
+        hasAny('permanent-redirect', 'temporal-redirect')(ingress) || isRedirectTarget(option('rewrite-target'));
+      const needsHttps = hasTls || parseFlag(option('force-ssl-redirect')) === true;
+      return lacksRoot && !redirects && (needsHttps || hasAny('auth-url', 'auth-type', 'custom-http-errors')(ingress));
+    },
   ],
   [
     'exact-folder',

@@ -73,6 +73,15 @@ describe('easegress migrate nginx', () => {
     );
   });
 
+  it.each([
+    [{ 'force-ssl-redirect': 'true' }, true],
+    [{ 'force-ssl-redirect': 'true', 'rewrite-target': 'https://new.test/' }, false],
+    [{}, false],
+  ])('says whether the unmatched paths of an Ingress with %j get 404 instead of a redirect', async (keys, differs) => {
+    const { out } = await migrate(manifest(nginxIngress('shop', keys, { paths: { '/a': 'app' } })), '-o', 'json');
+    expect(out.includes('unmatched-paths')).toBe(differs);
+  });
+
   it('names what will differ and what to check, each with the Ingresses that it concerns', async () => {
     const target = (prefix: string) => ({ annotations: { [`${prefix}/target`]: '192.0.2.1' } });
     const login = { 'auth-url': 'http://login.test/' };

@@ -88,6 +88,7 @@ const schemes = each(few, ':scheme: https');
 const redirects: Site[] = [
   site('moved', few, on({ 'permanent-redirect': 'https://b.test$request_uri', 'permanent-redirect-code': '308' })),
   site('partly', words('/a /b'), on({ 'permanent-redirect': 'https://b.test' }, { '/a': 'app' })),
+  site('rewritten-away', words('/a/b /b?c'), on({ 'rewrite-target': 'https://b.test/$1' }, { '~/a/(.*)': 'app' })),
   site('found', few, on({ 'temporal-redirect': 'https://b.test/x', 'permanent-redirect': 'https://c.test' })),
   site(
     'captured',

@@ -213,7 +213,7 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
       nginx === null
         ? {}
         : {
-            nginx: nginxClaim(nginx, host, paths),
+            nginx: nginxClaim(nginx, host, paths, spec.rules),
             forcesRedirect: nginx.route.httpsRedirect === 'always',
             unlisted: unlisted.hosts.has(host),
           };

@@ -19,7 +19,7 @@ export function rewriteSteps({ pattern, replacement, status, afterwards = [] }: 
   const mark = target.indexOf('?');
   const joins = keepsQuery && mark !== -1;
   const joint: Step[] = joins ? jointSteps : [];
-  if (status !== undefined || /^(https?:\/\/|\$scheme)/.test(target)) {
+  if (status !== undefined || isRedirectTarget(target)) {
     const location = target + (joins ? '${query-joint}$args' : keepsQuery ? '$is_args$args' : '');
     return [...joint, { when: [matches], do: [{ respond: { status: status ?? 302, location } }] }];
   }
@@ -28,6 +28,11 @@ export function rewriteSteps({ pattern, replacement, status, afterwards = [] }: 
   actions.push({ path: (mark === -1 ? target : target.slice(0, mark)) || '/' });
   if (mark === -1 && !keepsQuery) actions.push({ query: '' });
   return [...joint, { when: [matches], do: [...actions, ...afterwards] }];
+}
+
+/** nginx redirects the client if the replacement of a rewrite is a URL. */
+export function isRedirectTarget(replacement: string): boolean {
+  return /^(https?:\/\/|\$scheme)/.test(replacement);
 }
 
 const jointSteps: Step[] = [

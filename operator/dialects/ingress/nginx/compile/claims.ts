@@ -1,10 +1,11 @@
 // The part of an Ingress's claim on a host that comes from annotations of ingress-nginx.
 
 import type { Annotations } from '../annotations/keys.ts';
+import { isRedirectTarget } from '../annotations/rewrite.ts';
 import { type BalancerSettings, restricts, type Route } from '../annotations/route.ts';
 import { reroutes } from '../snippets/model.ts';
 import type { Translation } from '../annotations/translate.ts';
-import type { IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
+import type { IngressPath, IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
 import { needsAnnotations } from './substitutes.ts';
 
 export interface ClaimedSetting {
@@ -25,6 +26,8 @@ export interface NginxClaim {
   readonly answersAll: boolean;
   /** See answersAtRoot(). */
   readonly answersAtRoot: boolean;
+  /** In the class nginx, only the oldest Ingress of a host gets the requests that no path matches. */
+  readonly isNginxClass: boolean;
   /** `secret`: the Ingress has `proxy-ssl-secret`. `bare`: it uses TLS to its backends without that annotation. */
   readonly backendTls: 'secret' | 'bare' | 'none';
   readonly balancer: BalancerSettings;
@@ -36,6 +39,7 @@ export function nginxClaim(
   translation: Translation,
   host: string,
   paths: readonly { readonly path: IngressPath }[],
+  rules: IngressSpec['rules'],
 ): NginxClaim {
   const { route, configured } = translation;
   const www = wwwCounterpart(route, host);
@@ -45,7 +49,8 @@ export function nginxClaim(
     restricts: refusesRequests(translation),
     reroutes: reroutes(route.snippets),
     answersAll: answersAll(translation) || www !== null,
-    answersAtRoot: answersAtRoot(translation),
+    answersAtRoot: answersAtRoot(translation, rules, host),
+    isNginxClass: translation.isNginxClass,
     backendTls: backendTlsOf(translation),
     balancer: route.balancer,
     aliases: www === null ? route.aliases : [...route.aliases, www],
@@ -67,11 +72,20 @@ export function answersAll({ route }: Translation): boolean {
   return route.serverSteps.length + route.clientSteps.length > 0 || route.snippets?.servesHost === true;
 }
 
-/** If a host has no `/` path, ingress-nginx adds one with the annotations of the oldest Ingress and no backend. */
-export function answersAtRoot({ route: { redirect, snippets }, isNginxClass }: Translation): boolean {
-  if (!isNginxClass) return false;
+/**
+ * Whether the route redirects or answers the requests for `host` that no path matches. If a host has no `/` path,
+ * ingress-nginx adds one with the annotations of the oldest Ingress and no backend. In other classes, only a rule without
+ * paths stands for its whole host.
+ */
+export function answersAtRoot(
+  { route, isNginxClass }: Translation,
+  rules: IngressSpec['rules'],
+  host: string,
+): boolean {
+  if (!isNginxClass && !rules.some((rule) => rule.host === host && rule.paths.length === 0)) return false;
+  const { redirect, rewriteTarget, snippets } = route;
   const responds = snippets?.main.script.some((step) => step.do.some(({ respond }) => respond !== undefined));
-  return redirect !== null || responds === true;
+  return redirect !== null || isRedirectTarget(rewriteTarget) || responds === true;
 }
 
 function backendTlsOf({ route, configured, isNginxClass }: Translation): NginxClaim['backendTls'] {

@@ -82,9 +82,10 @@ export function nginxShares(
   // Requests that match no path must reach the locations of another Ingress's server snippet, if there is one.
   const isRootFree =
     host !== anyHost && !settings.some(({ key, of }) => key === 'server-snippet' && of !== holders[0]?.id);
-  const root = isRootFree ? holders[0] : undefined;
-  const holderAnswersUnmatched =
-    root?.nginx?.answersAtRoot === true || holders.some(({ nginx }) => nginx?.answersAll === true);
+  const root = holders.find(
+    ({ nginx }, age) => isRootFree && nginx?.answersAtRoot === true && (age === 0 || !nginx.isNginxClass),
+  );
+  const holderAnswersUnmatched = root !== undefined || holders.some(({ nginx }) => nginx?.answersAll === true);
   const balancer = holderFirst(holder, claims)[0]?.nginx?.balancer ?? {};
   const members = claims.map((claim, age) => ({ claim, ...settingsFor(claim, { age, holder }, settings) }));
   const open = members.filter(({ unreached }) => unreached.length > 0 && !unreached.some(({ closes }) => closes));

@@ -5,6 +5,7 @@ import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { nginxPrefix } from '../annotations/catalogue.ts';
+import { isRedirectTarget } from '../annotations/rewrite.ts';
 import type { Verdict } from '../annotations/keys.ts';
 import { translate, type Translation } from '../annotations/translate.ts';
 import { type Finding, toDiagnostics, closing, withOtherEffect } from '#operator/resources/validation/finding.ts';
@@ -110,15 +111,18 @@ export class NginxRoutes {
       return matches.map((match) => ({ ...content, ...match, rewriteTarget }));
     });
     if (this.attached.length > 0 && accessNeedsSnippets(route)) this.report([lateLoginFinding]);
+    const isRoot = share.hasRoot && answersAtRoot(translation, spec.rules, host);
+    // The root has no groups, so `$1` in the URL of a `rewrite-target` is empty.
+    const pattern = isRoot && isRedirectTarget(route.rewriteTarget) ? '/' : undefined;
     if (fallback) {
-      const root = { backend: spec.defaultBackend, path: '/' };
+      const root = { backend: spec.defaultBackend, path: '/', pattern };
       const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
       const content = contentOf({ ...root, at: 'spec.defaultBackend', locations });
       contents.push(content);
       plain.push(content);
     } else if (!share.yieldsUnmatched && !contents.some(({ pathPrefix }) => pathPrefix === '/')) {
-      const root = { backend: null, path: '/' };
-      if (share.hasRoot && answersAtRoot(translation)) {
+      const root = { backend: null, path: '/', pattern };
+      if (isRoot) {
         const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
         contents.push({ ...contentOf({ ...root, at: 'spec', locations, isRoot: true }), ...lastMatch });
       } else if (answersAll(translation) || www !== undefined) {
