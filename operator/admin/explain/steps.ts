@@ -136,8 +136,10 @@ function pipelineSteps(
 }
 
 function upstreamStep({ name, title, servers, addresses, usable, share }: ExplainedUpstream, waits: boolean): Step {
-  if (share === 0)
-    return { layer: 'upstream', unit: '', of: name, isOk: true, text: `The pool ${title} ${shareText(share)}.` };
+  if (share === 0) {
+    const text = `The pool ${title} ${usable ? '' : 'has no ready server, and '}${shareText(share)}.`;
+    return { layer: 'upstream', unit: '', of: name, isOk: true, text };
+  }
   const lacking = waits ? 'no ready instance, so requests wait for one' : 'no ready server, so it answers 503';
   const text = `The pool ${title} ${share === undefined ? '' : `${shareText(share)} and `}${usable ? 'selects one of its servers' : `has ${lacking}`}.`;
   return { layer: 'upstream', unit: name, isOk: usable || waits, text, details: [...servers, ...addresses] };

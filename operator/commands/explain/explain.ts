@@ -259,7 +259,7 @@ function certificateText({ certificate, url }: Answer): string | null {
 }
 
 function upstreamText(
-  { name, title, servers, endpoints, addresses, usable, announced }: ExplainedUpstream,
+  { name, title, servers, endpoints, addresses, usable, announced, share }: ExplainedUpstream,
   waits: boolean,
 ): string {
   if (announced) return `${name} (${title}): the instances that sidecars announce; --debug lists them`;
@@ -267,7 +267,7 @@ function upstreamText(
   const where =
     [...servers, ...addresses].join(', ') || (endpoints === null ? 'no server' : 'no address in any EndpointSlice');
   const live = endpoints === null ? '' : ` of ${endpoints}`;
-  return `${name} (${title}): ${where}${live}${usable ? '' : ', so it answers 503'}`;
+  return `${name} (${title}): ${where}${live}${usable || share === 0 ? '' : ', so it answers 503'}`;
 }
 
 function listed(title: string, entries: readonly string[]): string[] {

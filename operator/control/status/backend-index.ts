@@ -3,6 +3,7 @@
 // by one. Any addresses will do, because during a backend rollout the current ones would never be acknowledged. The order
 // in which this replica saw routes and endpoints proves nothing, since another replica may see them the other way round.
 
+import { isStandby, standbyOf } from '#proxy/common/contract/units/names.ts';
 import { type CompileDelta, hasEndpoints } from '#operator/compile/result.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 
@@ -37,16 +38,20 @@ export class BackendIndex {
   }
 
   /** Whether the endpoints behind these acknowledged units have reached the proxies too. */
-  reached(units: Iterable<string>, { sessions }: AckState): boolean {
+  reached(units: Iterable<string>, acks: AckState): boolean {
     for (const name of units) {
-      const endpoints = this.upstreams.get(name);
-      if (endpoints === undefined) continue;
-      if (!this.filled.has(endpoints)) return false;
-      const lacking = sessions.some(
-        ({ quarantined, holds, applied }) => !quarantined && holds(endpoints) && applied(endpoints) === undefined,
-      );
-      if (lacking) return false;
+      if (!this.upstreams.has(name) || isStandby(name)) continue;
+      // Either the pool or its standby is enough to serve the route.
+      if (!this.hasReached(name, acks) && !this.hasReached(standbyOf(name), acks)) return false;
     }
     return true;
+  }
+
+  private hasReached(upstream: string, { sessions }: AckState): boolean {
+    const endpoints = this.upstreams.get(upstream);
+    if (endpoints === undefined || !this.filled.has(endpoints)) return false;
+    return sessions.every(
+      ({ quarantined, holds, applied }) => quarantined || !holds(endpoints) || applied(endpoints) !== undefined,
+    );
   }
 }

@@ -222,11 +222,23 @@ export function parsePoolTitle(title: string): { readonly filter: string; readon
   return { filter, role };
 }
 
+const standbySuffix = '.standby';
+
+/** Takes the path of a pool in its filter, or the name of its unit, and returns that of the pool's standby. */
+export function standbyOf(pool: string): string {
+  return pool + standbySuffix;
+}
+
+/** Whether the path in a filter, or the name of an upstream, is that of a standby. */
+export function isStandby(pool: string): boolean {
+  return pool.endsWith(standbySuffix);
+}
+
 /** The titles of the pools for the Service of a route, and for the Service of a canary Ingress. */
 export const backendPoolTitles = { main: poolTitle('proxy', 'main'), canary: poolTitle('canary', 'main') };
 
 /** A canary Ingress becomes the filter `canary`. In a Pipeline, a pool with a `filter` is a candidate. */
 export function isCanaryPool(title: string): boolean {
   const { filter, role } = parsePoolTitle(title);
-  return filter === 'canary' || role === 'candidate';
+  return (filter === 'canary' && role !== 'standby') || role === 'candidate';
 }
