@@ -258,6 +258,14 @@ describe.each(Object.entries({ ...uses, ...certificates }))('%s that cannot be r
   // A new proxy cannot know which ports the entries of `tcp-services` would open.
   if (name === 'tcp-services') return;
 
+  it.runIf(name in uses)('closes the edited objects for which alone it is unread, until it is read', () => {
+    const edited = others.map((each) => ({ ...each, unreadInputs: [keyOf(input)] }));
+    const operator = new Operator([input, ...others]).put(...edited);
+    const proxy = new Proxy().follow(operator);
+    expect(proxy.running).toEqual(new Proxy().follow(new Operator([unread(input), ...others])).running);
+    expect(proxy.follow(operator.put(...others)).running).toEqual(running);
+  });
+
   it('is lacking in a new proxy, and gives older proxies no placeholder to run', () => {
     const operator = new Operator([unread(input), ...others]);
     expect(new Proxy().follow(operator).unread.counts.closed).toBeGreaterThan(0);
@@ -267,6 +275,16 @@ describe.each(Object.entries({ ...uses, ...certificates }))('%s that cannot be r
       expect(unitKinds[kind].content.safeParse(content).success).toBe(false);
     expect(JSON.stringify(older)).not.toContain(btoa('unread-input'));
   });
+});
+
+it('closes an edited pipeline for which a Secret is unread, and keeps another pipeline with that Secret', () => {
+  const second = object('Pipeline', 'second', `{ filters: [${login()}, ${forward}] }`);
+  const server = object('HTTPServer', 'other', '{ port: 8001, rules: [{ paths: [{ backend: second }] }] }');
+  const operator = new Operator([secret({ auth: users }), ...site(login(), forward), ...second, ...server]);
+  const proxy = new Proxy().follow(operator);
+  const edited = site(login(), forward.replace('port: 80 }', 'port: 80 }, timeout: 3s')).filter(({ kind }) => kind === 'Pipeline');
+  proxy.follow(operator.put(...edited.map((each) => ({ ...each, unreadInputs: ['Secret/default/it'] }))));
+  expect(Object.keys(proxy.running).filter((name) => name.startsWith('pipeline/'))).toEqual(['pipeline/default/second']);
 });
 
 describe('a pipeline with an unread Secret', () => {
