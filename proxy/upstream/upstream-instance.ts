@@ -34,7 +34,7 @@ import { Policies, type SharedCounters } from './resilience/policies.ts';
 import { RetryBudget } from './resilience/retry-budget.ts';
 import { needsSelector, Selector } from './balancing/selector.ts';
 import type { SilentEndpoints } from './health/silent.ts';
-import type { Target } from './balancing/target.ts';
+import { hostOf, type Target } from './balancing/target.ts';
 import { noCall, type Upstream, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from './upstream.ts';
 import { sharedPoolsOf } from './connections/shared-pools.ts';
 import { PoolSet } from './connections/pool-set.ts';
@@ -83,8 +83,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   awaited: AwaitedCalls | null;
   /** Takes the further attempts of running calls once this version is replaced. See retiredCopy(). */
   private copy: UpstreamInstance | null = null;
-  /** When this version stops beginning calls, because its servers were withdrawn. Null = never. */
-  callsUntil: number | null = null;
+  /** This version begins no more calls, because all of its servers were withdrawn. */
+  isClosed = false;
+  /** The `ownHost` of each target that was withdrawn. */
+  private withdrawn = noServers;
   targets: readonly Target[] = [];
   balancer: Balancer<Target>;
   /** If there is one, it is also the balancer. */
@@ -180,8 +182,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   private get isWithdrawn(): boolean {
-    if (this.copy !== null) return this.copy.isWithdrawn;
-    return this.callsUntil !== null && this.now() >= this.callsUntil;
+    return this.copy?.isWithdrawn ?? this.isClosed;
   }
 
   private policiesOf(content: UpstreamContent): Policies | null {
@@ -281,6 +282,13 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.rebuild();
   }
 
+  /** Stops beginning calls to exactly these servers of `content`. */
+  withdraw(servers: UpstreamContent['servers']): void {
+    if (servers.length + this.withdrawn.length === 0) return;
+    this.withdrawn = servers.map(hostOf);
+    this.rebuild();
+  }
+
   /** Content of the live unit that `endpoints` names; null = it does not exist. */
   setEndpoints(content: EndpointsContent | null): void {
     const before = this.endpoints;
@@ -336,7 +344,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       this.awaited = previous.awaited ?? this.awaited;
     }
     // The inherited selector would send the previous version's retries, with their credentials, to the new servers.
-    if (this.selector !== null && previous.selector !== null) previous.callsUntil = this.now();
+    if (this.selector !== null && previous.selector !== null) previous.isClosed = true;
     if (this.selector !== null) this.selector = previous.selector ?? this.selector;
     this.budgetOfRetries = previous.budgetOfRetries;
     this.concurrency &&= previous.concurrency?.changeTo(this.concurrency, this.deps.thread) ?? this.concurrency;
@@ -402,7 +410,9 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   /** Takes the current targets from the pool set, and builds the balancer for them. */
   private rebuild(position = this.balancer.position): void {
-    const { targets } = this.pools;
+    const { withdrawn, pools } = this;
+    const targets =
+      withdrawn.length === 0 ? pools.targets : pools.targets.filter(({ ownHost }) => !withdrawn.includes(ownHost));
     this.meshGeneration = this.deps.mesh?.generation ?? 0;
     // Behind a single name, such as a headless Service, sessions and hashes have to tell the addresses apart.
     const splits = this.selector !== null && this.content.servers.length === 1 && this.content.endpoints === null;

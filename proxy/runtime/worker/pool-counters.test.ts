@@ -42,7 +42,7 @@ async function withRunningCall(content: Partial<UpstreamContent>) {
     respond();
     expect((await running).status).toBe(503);
   };
-  return { arena, slot, rebuild, finish, remove: () => upstreams.remove(unit.name) };
+  return { arena, upstreams, slot, rebuild, finish, remove: () => upstreams.remove(unit.name) };
 }
 
 it.each(policies)('counts a call that began before an edit towards %s', async (refusal, content) => {
@@ -65,5 +65,15 @@ it.each(policies)('does not count towards %s in memory that was reused during th
   await finish();
   expect(new Set(reused.words)).toEqual(new Set([0]));
   lease.release();
+  await expect.poll(() => arena.fill).toBe(0);
+});
+
+it.each(policies)('frees the counters of %s with the last request that holds a removed pool', async (_, content) => {
+  const { arena, upstreams, slot, finish, remove } = await withRunningCall(content);
+  const kept = upstreams.retired.keep(slot);
+  remove();
+  await finish();
+  expect(arena.fill).toBeGreaterThan(0);
+  kept?.release();
   await expect.poll(() => arena.fill).toBe(0);
 });

@@ -1,9 +1,9 @@
 // The replaced and removed upstreams of a data thread that running requests may still call. Each is kept until the last
 // retired pipeline that uses it has ended (pipelines.ts).
 //
-// A retired upstream follows its endpoints for as long as a current upstream of its namespace leads to the same servers.
-// Otherwise it keeps the last known addresses, and begins calls for only one more minute: addresses of Pods are reused,
-// and a withdrawn server or grant must take effect.
+// A retired upstream keeps each of its servers, and follows the endpoints of its Service, for as long as a current upstream
+// of its namespace leads there too. Otherwise it begins calls to the last known addresses for only one more minute:
+// addresses of Pods are reused, and a withdrawn server or grant must take effect.
 
 import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -25,6 +25,11 @@ interface CurrentUpstreams {
   slotFor(copy: UpstreamInstance, slot: UpstreamSlot): UpstreamSlot;
 }
 
+type Server = UpstreamContent['servers'][number];
+
+/** A server of a pool, or the pool's Service as a whole. */
+type Destination = Server | 'service';
+
 interface Retired {
   readonly slot: UpstreamSlot;
   readonly instance: UpstreamInstance;
@@ -32,6 +37,8 @@ interface Retired {
   endpointsUnit: string | null;
   endpoints: EndpointsContent | null;
   holders: number;
+  /** The destinations that no current upstream leads to: a function that cancels the last minute, or null after it. */
+  readonly unlisted: Map<Destination, (() => void) | null>;
 }
 
 export class RetiredUpstreams {
@@ -51,7 +58,7 @@ export class RetiredUpstreams {
       const instance = original.retiredCopy();
       const { content, endpoints } = original;
       const ownSlot = this.current.slotFor(instance, slot);
-      return { slot: ownSlot, instance, endpointsUnit: content.endpoints, endpoints, holders: 0 };
+      return { slot: ownSlot, instance, endpointsUnit: content.endpoints, endpoints, holders: 0, unlisted: new Map() };
     });
     retired.holders++;
     return {
@@ -59,6 +66,7 @@ export class RetiredUpstreams {
       release: () => {
         if (--retired.holders > 0) return;
         this.all.delete(original);
+        for (const cancel of retired.unlisted.values()) cancel?.();
         retired.instance.dispose();
         retired.slot.rate?.dispose();
       },
@@ -74,11 +82,10 @@ export class RetiredUpstreams {
         retired.endpointsUnit = unit;
         retired.endpoints = this.current.endpoints.get(unit) ?? retired.endpoints;
       }
-      if (instance.endpoints !== retired.endpoints) instance.setEndpoints(retired.endpoints);
       // Both names are null for an upstream without a Service.
-      const isInUse =
-        unit === retired.endpointsUnit && instance.content.servers.every((server) => this.isListed(server, instance));
-      instance.callsUntil = isInUse ? null : (instance.callsUntil ?? instance.now() + withdrawnCallsMs);
+      this.setListed(retired, 'service', unit === retired.endpointsUnit);
+      for (const server of instance.content.servers) this.setListed(retired, server, this.isListed(server, instance));
+      this.applyWithdrawals(retired);
     }
   }
 
@@ -94,10 +101,36 @@ export class RetiredUpstreams {
     for (const { instance } of this.all.values()) instance.setResolved(names);
   }
 
+  private setListed(retired: Retired, destination: Destination, isListed: boolean): void {
+    const { unlisted, instance } = retired;
+    if (isListed) {
+      unlisted.get(destination)?.();
+      unlisted.delete(destination);
+    } else if (!unlisted.has(destination)) {
+      const withdraw = (): void => {
+        unlisted.set(destination, null);
+        this.applyWithdrawals(retired);
+      };
+      unlisted.set(destination, instance.clock.timer(withdrawnCallsMs, withdraw));
+    }
+  }
+
+  private applyWithdrawals({ instance, endpoints, endpointsUnit, unlisted }: Retired): void {
+    const { servers } = instance.content;
+    const withdrawn = servers.filter((server) => unlisted.get(server) === null);
+    const hasService = endpointsUnit !== null && unlisted.get('service') !== null;
+    instance.isClosed = !hasService && withdrawn.length === servers.length;
+    // Without servers of its own, the instance shares its endpoints with other retired upstreams.
+    if (instance.isClosed) return;
+    instance.withdraw(withdrawn);
+    const usable = hasService ? endpoints : null;
+    if (instance.endpoints !== usable) instance.setEndpoints(usable);
+  }
+
   /** The endpoints unit by which the namespace now reaches the same port of the same Service. Null if there is none. */
-  private unitInUse({ endpointsUnit: unit, endpoints, instance }: Retired): string | null {
+  private unitInUse({ endpointsUnit: unit, endpoints, instance, unlisted }: Retired): string | null {
     if (unit === null || this.isUsed(unit, instance)) return unit;
-    if (instance.callsUntil !== null || endpoints === null || endpoints.addresses.length === 0) return null;
+    if (unlisted.has('service') || endpoints === null || endpoints.addresses.length === 0) return null;
     const service = prefixOfEndpoints(unit);
     for (const [other, content] of this.current.endpoints) {
       if (other.startsWith(service) && sameValue(content, endpoints) && this.isUsed(other, instance)) return other;
@@ -110,7 +143,7 @@ export class RetiredUpstreams {
     return false;
   }
 
-  private isListed({ host, port }: UpstreamContent['servers'][number], { namespace }: UpstreamInstance): boolean {
+  private isListed({ host, port }: Server, { namespace }: UpstreamInstance): boolean {
     for (const user of this.current.usersOfHost(host)) {
       const hasServer = user.content.servers.some((server) => server.host === host && server.port === port);
       if (hasServer && user.namespace === namespace) return true;

@@ -125,6 +125,38 @@ describe('a removed upstream that a request still holds', () => {
   });
 
   it.each([
+    ['one of its servers', unitOf(null, ['127.0.0.3', '127.0.0.4']), unitOf(null, ['127.0.0.3']), '127.0.0.3'],
+    ['its Service', unitOf(http, ['127.0.0.3']), unitOf(null, ['127.0.0.3']), '127.0.0.3'],
+    ['its only server', unitOf(http, ['127.0.0.3']), unitOf(http), '127.0.0.2'],
+  ])('keeps its other destinations after %s is gone', (_, unit, next, remaining) => {
+    const { upstream, isWithdrawn } = retire(unit, next);
+    clock.advance(60_000);
+    expect({ servers: upstream.readyServers, isWithdrawn: isWithdrawn() }).toEqual({
+      servers: [expect.stringContaining(remaining)],
+      isWithdrawn: false,
+    });
+  });
+
+  it('gives each withdrawn server its own minute, and takes back a server that is listed again', () => {
+    const { upstream } = retire(
+      unitOf(null, ['127.0.0.2', '127.0.0.3', '127.0.0.4']),
+      unitOf(null, ['127.0.0.2', '127.0.0.3']),
+    );
+    const list = (...hosts: string[]): void => {
+      add('new', unitOf(null, hosts));
+      upstreams.retired.review();
+    };
+    clock.advance(50_000);
+    list('127.0.0.2');
+    clock.advance(10_000);
+    expect(upstream.readyServers).toEqual(['127.0.0.2', '127.0.0.3']);
+    list('127.0.0.2', '127.0.0.4');
+    clock.advance(50_000);
+    expect(upstream.readyServers).toEqual(['127.0.0.2', '127.0.0.4']);
+  });
+
+  it.each([
+    ['server in another namespace', unitOf(null, ['127.0.0.2']), unitOf(null, ['127.0.0.2']), 'other'],
     ['Service', unitOf(http), unitOf('endpoints/shop/other/http'), 'shop'],
     ['grant', unitOf(http), unitOf(http), 'other'],
     ['server', unitOf(null, ['127.0.0.2']), unitOf(null, ['127.0.0.3']), 'shop'],

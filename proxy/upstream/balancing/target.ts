@@ -141,7 +141,7 @@ export class Target implements BalancerTarget {
   }
 }
 
-function hostOf(server: Server): string {
+export function hostOf(server: Server): string {
   const host = bracketed(server.host);
   return server.port === (server.scheme === 'https' ? 443 : 80) ? host : `${host}:${server.port}`;
 }
