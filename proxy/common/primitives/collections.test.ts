@@ -33,6 +33,15 @@ describe('interning', () => {
     expect(later).not.toBe(first);
   });
 
+  it('forgets former versions of a long value, and still shares a thousand ordinary ones', () => {
+    const values = new SharedValues<readonly string[]>();
+    const ordinary = Array.from({ length: 1000 }, (_, n) => values.shared([`${n}`.padEnd(500)]));
+    expect(ordinary.filter((value) => values.shared([...value]) !== value)).toEqual([]);
+    const long = Array.from({ length: 12 }, (_, n) => values.shared([`${n}`.padEnd(200_000)]));
+    expect(values.shared([...(long[11] ?? [])])).toBe(long[11]);
+    expect(values.shared([...(long[0] ?? [])])).not.toBe(long[0]);
+  });
+
   it('replaces equal strings without changing the value', () => {
     const value = {
       name: 'abc',

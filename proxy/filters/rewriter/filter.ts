@@ -8,6 +8,7 @@ import {
   type PipelineResponse,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
+import { TextTable } from '#proxy/common/primitives/text/shared-texts.ts';
 import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
 import { copyRemovers } from '#proxy/toolkit/variables/checked.ts';
 import { variablesOf } from '#proxy/toolkit/variables/variables.ts';
@@ -76,19 +77,14 @@ function allHold(tests: readonly Test[], run: Run): boolean {
 }
 
 /** Compiled steps have no state, and thousands of routes share the same few steps. */
-const recent = new Map<string, CompiledStep>();
-const maxRecent = 512;
+const recent = new TextTable<CompiledStep>(512);
 
 function compileStep(step: Step): CompiledStep {
-  const text = JSON.stringify(step);
-  const known = recent.get(text);
-  if (known !== undefined) return known;
-  const tests = (step.when ?? []).map((condition) => compileStepCondition(condition, step));
-  const effects = (): Effect[] => [...step.do.map(compileAction), ...(step.reroute === true ? [reroute] : [])];
-  const compiled = step.onResponse === true ? postponed(tests, step) : { tests, effects: effects() };
-  if (recent.size >= maxRecent) recent.clear();
-  recent.set(text, compiled);
-  return compiled;
+  return recent.getOrInsert(JSON.stringify(step), () => {
+    const tests = (step.when ?? []).map((condition) => compileStepCondition(condition, step));
+    const effects = (): Effect[] => [...step.do.map(compileAction), ...(step.reroute === true ? [reroute] : [])];
+    return step.onResponse === true ? postponed(tests, step) : { tests, effects: effects() };
+  });
 }
 
 /**

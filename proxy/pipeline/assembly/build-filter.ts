@@ -3,10 +3,11 @@
 
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
-import { SharedTexts } from '#proxy/common/primitives/text/shared-texts.ts';
+import { SharedTexts, TextTable } from '#proxy/common/primitives/text/shared-texts.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { maxPreparationMs, PipelineBuildError, PreparationTimeout } from './build-error.ts';
 import { BuiltScope, type FilterValues, type ScopeDeps } from './built-scope.ts';
@@ -134,19 +135,14 @@ function textOf({ spec, values, sharedValues, inside, retry }: FilterContent): s
 
 type Spec = Record<string, unknown>;
 
-const recentSpecs = new Map<FilterDefinition, Map<string, Spec>>();
+const recentSpecs = new Map<FilterDefinition, TextTable<Spec>>();
 const maxRecentSpecs = 256;
 const maxRecentSpecLength = 8192;
 
 /** Filters never change their spec, so equal ones are parsed once. */
 function sharedSpec(definition: FilterDefinition, text: string, parse: () => Spec): Spec {
   if (text.length > maxRecentSpecLength || definition.schema.runsModule === true) return parse();
-  const recent = recentSpecs.get(definition) ?? new Map<string, Spec>();
-  recentSpecs.set(definition, recent);
-  const spec = recent.get(text) ?? parse();
-  if (recent.size >= maxRecentSpecs) recent.clear();
-  recent.set(text, spec);
-  return spec;
+  return getOrInsert(recentSpecs, definition, () => new TextTable(maxRecentSpecs)).getOrInsert(text, parse);
 }
 
 /** Validates again, because this proxy may be older than its operator and must not ignore an unknown field. */

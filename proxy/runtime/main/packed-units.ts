@@ -130,6 +130,9 @@ export class PackedUnits {
     this.large.delete(name);
     const { block } = place;
     block.live--;
+    // The open block may stay open for weeks, so it must not keep the content of former units.
+    const former = block.units[place.index];
+    if (former !== undefined) block.units[place.index] = { ...former, content: null };
     if (block.bytes === null || block.live > block.size / 2) return;
     this.closed.delete(block);
     // The block is retired, and its units move out one by one.

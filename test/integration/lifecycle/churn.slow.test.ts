@@ -28,7 +28,7 @@ const boundedRecords = [
   // The latest reports, which the next ones replace.
   'LiveStates.labels|DemandReports.busy|ThreadParts.parts|Reports.newest|FleetParts.senders|FleetSharing.results|Fleet.(parts|received)',
   // Caches with a size limit.
-  '(PackedUnits|SharedTexts|SharedValues|TextCache)[.].*|[.](recentSpecs|validatedPairs)',
+  '(PackedUnits|SharedTexts|SharedValues|TextTable|TextCache)[.].*|[.](recentSpecs|validatedPairs)',
   // The keys of weak references, which are removed after a garbage collection.
   'WeakValueMap.(values|forgotten)|ProviderChecks.byUpstream',
   // The test itself.

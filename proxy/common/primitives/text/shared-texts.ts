@@ -1,39 +1,43 @@
-// Interns strings, and values with equal text, because the units of ten thousand routes repeat the same few values. The
-// table is cleared when it is full; values that are already shared stay shared.
+// Tables by text, because the units of ten thousand routes repeat the same few values. A table is cleared when it is full;
+// values that are already shared stay shared. Entries outlive their users, so a table is also bounded in characters.
+// Otherwise it would keep every former version of a long block list.
 
-export class SharedTexts {
-  private readonly max: number;
-  private readonly texts = new Map<string, string>();
+/** A table is full when its texts have this length on average, counted over all of its places. */
+const charactersPerPlace = 1024;
 
-  constructor(max = 1024) {
-    this.max = max;
+export class TextTable<T> {
+  private readonly places: number;
+  private readonly entries = new Map<string, T>();
+  private characters = 0;
+
+  constructor(places = 1024) {
+    this.places = places;
   }
 
-  shared(text: string): string {
-    const known = this.texts.get(text);
+  getOrInsert(text: string, create: () => T): T {
+    const known = this.entries.get(text);
     if (known !== undefined) return known;
-    if (this.texts.size >= this.max) this.texts.clear();
-    this.texts.set(text, text);
-    return text;
+    const value = create();
+    this.characters += text.length;
+    if (this.entries.size >= this.places || this.characters > this.places * charactersPerPlace) {
+      this.entries.clear();
+      this.characters = text.length;
+    }
+    this.entries.set(text, value);
+    return value;
+  }
+}
+
+export class SharedTexts extends TextTable<string> {
+  shared(text: string): string {
+    return this.getOrInsert(text, () => text);
   }
 }
 
 /** Values of plain data. They must never be changed. */
-export class SharedValues<T> {
-  private readonly max: number;
-  private readonly values = new Map<string, T>();
-
-  constructor(max = 1024) {
-    this.max = max;
-  }
-
+export class SharedValues<T> extends TextTable<T> {
   shared(value: T): T {
-    const text = JSON.stringify(value);
-    const known = this.values.get(text);
-    if (known !== undefined) return known;
-    if (this.values.size >= this.max) this.values.clear();
-    this.values.set(text, value);
-    return value;
+    return this.getOrInsert(JSON.stringify(value), () => value);
   }
 }
 
