@@ -33,7 +33,7 @@ export class HeldFilter {
   readonly backgrounds: Backgrounds | null;
   private readonly failingCalls: FailingCalls | null;
   readonly lease: CounterLease;
-  private readonly buildLease: CounterLease | null;
+  readonly buildLease: CounterLease | null;
   private readonly spec: string;
   readonly upstreams: UpstreamsByPath;
   private holders = 1;

@@ -26,7 +26,7 @@ export const tableRows = [
     'memory grows with each edit of the code; `process_resident_memory_bytes`',
   ],
   [
-    'table of the counters that threads share, for rate limits, circuit breakers, pools, TCP routes and functions. An entry is freed when its object is gone and its last request has ended',
+    'table of the counters that threads share, for rate limits, circuit breakers, pools, TCP routes and functions. An entry is freed when its object is gone and its last request has ended, but not while its route is only closed',
     `${count(arenaBlocks)} blocks; a rate limit takes 2, or 4 with \`maxConcurrent\`, a typical circuit breaker 3, and \`maxConcurrentRequests\` 18, or 36 on a route`,
     'none',
     `further limits count per thread, which \`easegress status\` and \`easegress_proxy_unshared_limits\` show; ${fill('counters')}`,

@@ -11,7 +11,6 @@
 
 import { mostUrgent, type UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { LiveChange, Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
-import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import {
   unitKinds,
   type AnyUnit,
@@ -35,7 +34,7 @@ import { Certificates } from './certificates.ts';
 import { Challenges } from './challenges.ts';
 import { Pipelines } from './pipelines.ts';
 import { Ports, type PortDeps } from './ports.ts';
-import type { References } from './references.ts';
+import { UnitReferences } from './unit-references.ts';
 import { Routes, type Hosts } from './routes.ts';
 import type { Staged } from './staged.ts';
 import type { ThreadGroupFacts, ThreadFeature, ThreadPart } from './thread-feature.ts';
@@ -90,8 +89,7 @@ class ThreadPlane implements ServingPlane {
   private readonly certificates: Certificates;
   private readonly ports: Ports;
   private readonly tunnels: Tunnels;
-  /** The slots that each running unit refers to, to release them later. Units without references are not listed. */
-  private readonly references = new Map<string, SlotNames>();
+  private readonly references: UnitReferences;
   private preparing: Preparing | null = null;
 
   constructor(deps: PlaneDeps) {
@@ -110,6 +108,7 @@ class ThreadPlane implements ServingPlane {
       const { cells, base } = deps.series.thread;
       cells[base + threadCell.retiredPipelines] = count;
     });
+    this.references = new UnitReferences(this.pipelines, this.upstreams);
     const { log, group, features = [], stateDir = '' } = deps;
     const { outbound, shared, thread } = deps.pipeline;
     this.routes = new Routes((name) => this.pipelines.slots.slot(name));
@@ -187,8 +186,9 @@ class ThreadPlane implements ServingPlane {
       change.mark(name);
       staged.commit();
     }
-    this.refer(change, rejected);
-    for (const name of removes) this.remove(name);
+    this.references.add(change.units.filter(({ name }) => !rejected.has(name)));
+    for (const unit of change.units) if (rejected.has(unit.name)) this.references.discard(unit);
+    for (const name of removes) this.references.remove(name, () => this.remove(name));
     this.consumers.removeAll(removes, () => [...this.pipelines.retired].some(({ identifies }) => identifies));
     this.upstreams.retired.review();
     if (removes.length > 0 || change.units.some(({ kind }) => kind === 'owner' || kind === 'rule')) {
@@ -212,7 +212,7 @@ class ThreadPlane implements ServingPlane {
     if (change === null) return;
     for (const staged of change.staged.values()) staged.discard();
     this.routes.forgetStaged();
-    for (const unit of change.units) this.sweep(slotsOf(unit).names);
+    for (const unit of change.units) this.references.discard(unit);
   }
 
   live(change: LiveChange): void {
@@ -344,30 +344,7 @@ class ThreadPlane implements ServingPlane {
     else change.staged.set(unit.name, result);
   }
 
-  /** Adds the references of new builds and releases those of previous ones. */
-  private refer(change: Preparing, rejected: ReadonlySet<string>): void {
-    for (const unit of change.units) {
-      const used = slotsOf(unit);
-      if (rejected.has(unit.name)) {
-        this.sweep(used.names);
-        continue;
-      }
-      this.slots(used).add(used.names);
-      this.unrefer(unit.name);
-      if (used.names.length > 0) this.references.set(unit.name, used);
-    }
-  }
-
-  private unrefer(name: string): void {
-    const former = this.references.get(name);
-    if (former === undefined) return;
-    this.references.delete(name);
-    this.slots(former).remove(former.names);
-    this.sweep(former.names);
-  }
-
   private remove(name: string): void {
-    this.unrefer(name);
     for (const part of this.parts) part.remove?.(name);
     this.pipelines.remove(name);
     this.upstreams.remove(name);
@@ -376,16 +353,6 @@ class ThreadPlane implements ServingPlane {
     this.removeLive(name);
     this.certificates.removeOwner(name);
     this.ports.remove(name);
-    this.sweep([name]);
-  }
-
-  private slots({ to }: SlotNames): Pick<References<unknown>, 'add' | 'remove'> {
-    return to === 'upstream' ? this.upstreams.slots : this.pipelines.slots;
-  }
-
-  private sweep(names: readonly string[]): void {
-    this.upstreams.slots.sweep(names, (slot) => slot.current !== null);
-    this.pipelines.slots.sweep(names, (slot) => slot.current !== null);
   }
 
   private takeSeries(step: ReceivedStep, texts: SharedTexts): void {
@@ -412,25 +379,6 @@ function sharing(unit: AnyUnit, texts: SharedTexts): AnyUnit {
   if (kind !== 'pipeline') shareTexts<unknown>(content, texts);
   else for (const { upstreams } of content.filters) shareTexts(upstreams, texts);
   return { ...unit, name: texts.shared(unit.name) };
-}
-
-interface SlotNames {
-  readonly to: 'pipeline' | 'upstream';
-  readonly names: readonly string[];
-}
-
-const noSlots: SlotNames = { to: 'pipeline', names: [] };
-
-function slotsOf(unit: AnyUnit): SlotNames {
-  const { kind } = unit;
-  if (kind === 'rule' || kind === 'broker') return { to: 'pipeline', names: unitReferences(unit).slice() };
-  if (kind === 'pipeline') {
-    return { to: 'upstream', names: unit.content.filters.flatMap(({ upstreams }) => Object.values(upstreams)) };
-  }
-  if (kind !== 'owner') return noSlots;
-  const { before, after } = unit.content;
-  if (before === null && after === null) return noSlots;
-  return { to: 'pipeline', names: [before, after].filter((name) => name !== null) };
 }
 
 type LiveUnit = Unit<'endpoints'> | Unit<'certificate'>;

@@ -24,7 +24,7 @@ export interface Forwarding {
 
 export class PoolRate {
   private readonly limit: RateLimit;
-  private readonly lease: CounterLease;
+  readonly lease: CounterLease;
   private readonly deps: PoolRateDeps;
   /** Reused, because a stack trace for each refusal would be expensive under overload. */
   private error: RateLimitError | null = null;

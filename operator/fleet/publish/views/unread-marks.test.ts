@@ -282,9 +282,13 @@ it('closes an edited pipeline for which a Secret is unread, and keeps another pi
   const server = object('HTTPServer', 'other', '{ port: 8001, rules: [{ paths: [{ backend: second }] }] }');
   const operator = new Operator([secret({ auth: users }), ...site(login(), forward), ...second, ...server]);
   const proxy = new Proxy().follow(operator);
-  const edited = site(login(), forward.replace('port: 80 }', 'port: 80 }, timeout: 3s')).filter(({ kind }) => kind === 'Pipeline');
+  const edited = site(login(), forward.replace('port: 80 }', 'port: 80 }, timeout: 3s')).filter(
+    ({ kind }) => kind === 'Pipeline',
+  );
   proxy.follow(operator.put(...edited.map((each) => ({ ...each, unreadInputs: ['Secret/default/it'] }))));
-  expect(Object.keys(proxy.running).filter((name) => name.startsWith('pipeline/'))).toEqual(['pipeline/default/second']);
+  expect(Object.keys(proxy.running).filter((name) => name.startsWith('pipeline/'))).toEqual([
+    'pipeline/default/second',
+  ]);
 });
 
 describe('a pipeline with an unread Secret', () => {
