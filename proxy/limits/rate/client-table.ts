@@ -4,8 +4,8 @@
 //
 //   secret (4 words), lock, unused (11)  |  sets of 8 slots: (client, two words of state, free from) × 8
 //
-// Each limit uses only some of the sets, so a flood at one limit leaves room for the others. A slot is only reused once
-// its state has expired. Clients that find no slot share one state. Only the insertion of a client takes the lock.
+// Each limit uses only a quarter of the sets, scattered over the table, and a client may use several of them. So a flood at
+// one limit leaves room for the clients of all others. A slot is only reused once its state has expired. Clients that find no slot share one state. Only the insertion of a client takes the lock.
 
 import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
@@ -24,6 +24,8 @@ export const clientTableWords = headWords + sets * slots * slotWords;
 
 /** Bounds how many clients of one entry can have their own limiter at the same time. */
 const setsOfEntry = sets / 4;
+/** If another limit has filled all of its sets, all six sets of a client are among them once in 4,096 times. */
+const setsOfClient = 6;
 
 /** Stands for no slot. */
 const absent = -1;
@@ -68,11 +70,12 @@ export class ClientTable implements Slot {
   private readonly lifetime: Lifetime;
   private readonly prefix: string;
   private readonly firstSet: number;
+  /** The distance between the limit's sets. It is odd, so that no set comes twice. */
+  private readonly stride: number;
   private readonly crowd: Counters;
   private readonly onCrowd: () => void;
-  /** The result of look(). */
+  /** The slot that the client of the last look() would get. */
   private free = absent;
-  private count = 0;
 
   constructor(lifetime: Lifetime, owner: string, memory: ClientMemory) {
     this.table = memory.table;
@@ -81,7 +84,9 @@ export class ClientTable implements Slot {
     this.state = memory.crowd;
     this.lifetime = lifetime;
     this.prefix = `${secretOf(this.table.words)} ${owner} `;
-    this.firstSet = sha256(this.prefix).readUInt32LE(0) % sets;
+    const digest = sha256(this.prefix);
+    this.firstSet = digest.readUInt32LE(0) % sets;
+    this.stride = (digest.readUInt32LE(4) % sets) | 1;
   }
 
   /** Keeps the slot for another `holdMs`. */
@@ -92,7 +97,7 @@ export class ClientTable implements Slot {
   find(client: string, now: number): void {
     // As a string, because allocating a Buffer takes longer than the hash.
     const digest = hash('sha256', this.prefix + client, 'binary');
-    const slot = this.slotOf(wordAt(digest, 0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
+    const slot = this.slotOf(digest, now);
     if (slot === absent) {
       this.onCrowd();
       this.state = this.crowd;
@@ -105,55 +110,52 @@ export class ClientTable implements Slot {
 
   /** First word of a set. */
   private setAt(digest: string, offset: number): number {
-    const set = (this.firstSet + ((wordAt(digest, offset) >>> 0) % setsOfEntry)) % sets;
+    const set = (this.firstSet + ((wordAt(digest, offset) >>> 0) % setsOfEntry) * this.stride) % sets;
     return headWords + set * slots * slotWords;
   }
 
   /** First word of the client's slot, or `absent` if there is no room. */
-  private slotOf(tag: number, one: number, other: number, now: number): number {
-    let slot = this.look(tag, one, now);
-    if (slot === absent) slot = this.look(tag, other, now);
-    if (slot !== absent) return slot;
+  private slotOf(digest: string, now: number): number {
+    let slot = this.look(digest, now);
+    if (slot !== absent || this.free === absent) return slot;
     lock(this.table.words, lockWord);
-    slot = this.insert(tag, one, other, now);
+    slot = this.insert(digest, now);
     unlock(this.table.words, lockWord);
     return slot;
   }
 
-  /** Puts a client into the emptier of its two sets, unless another thread has just done so. */
-  private insert(tag: number, one: number, other: number, now: number): number {
-    const inOne = this.look(tag, one, now);
-    if (inOne !== absent) return inOne;
+  /** Puts a client into a free slot, unless another thread has just done so. */
+  private insert(digest: string, now: number): number {
+    const known = this.look(digest, now);
+    const at = this.free;
+    if (known !== absent || at === absent) return known;
     const table = this.table.words;
-    const { free: freeInOne, count: countInOne } = this;
-    const inOther = this.look(tag, other, now);
-    if (inOther !== absent) return inOther;
-    const at = countInOne >= this.count ? freeInOne : this.free;
-    if (at === absent) return absent;
     // Other threads look without the lock, so the slot has no client until its state is ready.
     Atomics.store(table, at, 0);
     this.lifetime.reset(table, at + 1, now);
     Atomics.store(table, at + 3, this.freeFrom(now));
-    Atomics.store(table, at, tag);
+    Atomics.store(table, at, tagOf(digest));
     return at;
   }
 
-  /** Returns the client's slot if it is in the set. Otherwise records the number of free slots, and one of them. */
-  private look(tag: number, first: number, now: number): number {
+  /** Returns the client's slot if it is in one of the client's sets. Otherwise records the first free slot of those sets. */
+  private look(digest: string, now: number): number {
     const table = this.table.words;
+    const tag = tagOf(digest);
     const time = Math.floor(now / unit);
     this.free = absent;
-    this.count = 0;
-    for (let at = first; at < first + slots * slotWords; at += slotWords) {
-      const known = Atomics.load(table, at);
-      const over = (time - Atomics.load(table, at + 3)) | 0;
-      if (known === tag && over < 0) return at;
-      if (known === 0 || over > margin || known === tag) {
-        this.free = at;
-        // The client's own expired slot is preferred, so that no other client takes it meanwhile.
-        this.count = known === tag ? slots + 1 : this.count + 1;
+    for (let choice = 1; choice <= setsOfClient; choice++) {
+      const first = this.setAt(digest, choice * 4);
+      for (let at = first; at < first + slots * slotWords; at += slotWords) {
+        const known = Atomics.load(table, at);
+        const over = (time - Atomics.load(table, at + 3)) | 0;
+        if (known === tag) {
+          // The client's own expired slot is preferred, so that no other client takes it meanwhile.
+          this.free = at;
+          return over < 0 ? at : absent;
+        }
+        if (this.free === absent && (known === 0 || over > margin)) this.free = at;
       }
-      if (this.count > slots) break;
     }
     return absent;
   }
@@ -161,6 +163,11 @@ export class ClientTable implements Slot {
   private freeFrom(now: number): number {
     return Math.ceil((now + Math.min(this.lifetime.holdMs, maxHoldMs)) / unit) | 0;
   }
+}
+
+/** Identifies a client within a set. It is never 0, which marks an empty slot. */
+function tagOf(digest: string): number {
+  return wordAt(digest, 0) | 1;
 }
 
 function wordAt(bytes: string, at: number): number {
