@@ -34,6 +34,20 @@ export function registerFleetMetrics(
     },
     leaders(() => [...fleet.dropped].map(([topic, keys]): Sample => [{ topic }, keys])),
   );
+  metrics.gauge(
+    {
+      name: 'easegress_operator_login_refresh_bytes',
+      help: 'Memory for the refreshes of login sessions that the proxies share. Only the leader reports this.',
+    },
+    leaders(() => [[{}, fleet.refreshes.bytes]]),
+  );
+  metrics.counter(
+    {
+      name: 'easegress_operator_login_refreshes_dropped_total',
+      help: 'Shared refreshes of login sessions that were forgotten early, because their namespace had too many.',
+    },
+    () => [[{}, fleet.refreshes.dropped]],
+  );
 }
 
 function proxiesOf(fleet: FleetSharing): ReadonlyMap<string, number> {

@@ -3,7 +3,8 @@
 //   proxies ─▶ their replica ─▶ leader ─▶ every replica ─▶ proxies          every five seconds, or several times a second
 //
 // Lossy: anything not sent now is sent the next time. A new leader waits until the others have had time to report.
-// While there is no leader, proxies keep the last result.
+// While there is no leader, proxies keep the last result. Calls about the refresh of a login take the same way to the
+// leader, but are answered at once.
 
 import {
   fastIntervalMs,
@@ -14,6 +15,7 @@ import {
   type FleetState,
   type TopicName,
 } from '#proxy/common/contract/reports/fleet-topics.ts';
+import type { RefreshCall } from '#proxy/common/contract/reports/login-refreshes.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import {
   FleetParts,
@@ -25,6 +27,7 @@ import {
 } from '#operator/fleet/publish/fleet-parts.ts';
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import type { FleetMessage } from './messages.ts';
+import { RefreshLeases } from './refresh-leases.ts';
 
 /** Rounds in which a new leader only listens. */
 const silentRounds = 2;
@@ -38,13 +41,17 @@ export interface Replicas {
   sendToAll(message: FleetMessage): void;
   /** Used by followers. */
   sendToLeader(message: FleetMessage): void;
+  /** Used by followers. Returns false if no leader can be reached. */
+  sendRefreshCall(session: string, call: RefreshCall): boolean;
 }
 
-type OwnProxies = Pick<Sessions, 'reported' | 'share'>;
+type OwnProxies = Pick<Sessions, 'reported' | 'share'> & Partial<Pick<Sessions, 'relayRefreshCall'>>;
 
 export class FleetSharing implements Disposable {
   /** Keys that exceeded their topic's limit in the last round, by topic. */
   readonly dropped = new Map<string, number>();
+  /** Only the leader has entries. */
+  readonly refreshes: RefreshLeases;
   private readonly sessions: OwnProxies;
   private readonly clock: Clock;
   /** Null if there are no other replicas. */
@@ -69,6 +76,12 @@ export class FleetSharing implements Disposable {
     this.others = new FleetParts(() => clock.now());
     for (const parts of [sessions.reported, this.others]) parts.onFast = (isUrgent) => this.tookFast(isUrgent);
     this.cancel = this.schedule();
+    this.refreshes = new RefreshLeases(clock);
+    sessions.relayRefreshCall = (from, call) => {
+      if (replicas !== null && !replicas.leading) return replicas.sendRefreshCall(from.id, call);
+      from.sendRefreshReply(this.refreshes.take(call));
+      return true;
+    };
   }
 
   /** The newest results. */
@@ -119,6 +132,7 @@ export class FleetSharing implements Disposable {
     this.cancel();
     this.cancelFast?.();
     this.cancelUrgent?.();
+    this.refreshes[Symbol.dispose]();
     for (const parts of [this.sessions.reported, this.others]) parts.onFast = null;
   }
 

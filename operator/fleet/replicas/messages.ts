@@ -7,19 +7,24 @@
 //   complete               the full state has been sent; only differences follow
 //   bye                    the replica is shutting down; its reports are void
 //   fleet{…}               what its proxies reported, merged (fleet-sharing.ts); only to a leader that sent welcome
+//   refreshCall{…}         a proxy's call about the refresh of a login (refresh-leases.ts)
 //
-// The leader answers hello with a welcome, and returns the merged reports of all replicas as `fleet`.
+// The leader answers hello with a welcome, and returns the merged reports of all replicas as `fleet`. It answers a
+// `refreshCall` with a `refreshReply`.
 //
 // Sessions are sent before the units of the same moment, so that no unit counts as applied by a proxy that has not
 // received it. A replica of another version may compile the same inputs to different bytes, so only inputs are
 // compared.
 
 import { z } from 'zod';
+import { refreshCall, refreshReply } from '#proxy/common/contract/reports/login-refreshes.ts';
 
 /** Minor: additions that an older side may ignore. */
-export const peerProtocol = { major: 1, minor: 1 } as const;
+export const peerProtocol = { major: 1, minor: 2 } as const;
 /** The first minor version in which a leader understands `fleet`. */
 export const fleetSince = 1;
+/** The same for `refreshCall`. */
+export const refreshCallsSince = 2;
 export const peerPath = '/easegress.peers.v1/stream';
 
 /** A proxy with more than that many of either is reported as one that has applied nothing. */
@@ -76,11 +81,14 @@ export const toLeader = z.discriminatedUnion('type', [
   z.object({ type: z.literal('complete') }),
   z.object({ type: z.literal('bye') }),
   fleetMessage,
+  /** `session` is the ID of the proxy's session at the replica, to which the reply returns. */
+  z.object({ type: z.literal('refreshCall'), session: z.string().max(64), call: refreshCall }),
 ]);
 export type ToLeader = z.infer<typeof toLeader>;
 
 export const toReplica = z.discriminatedUnion('type', [
   z.object({ type: z.literal('welcome'), protocol: z.object({ major: z.number().int(), minor: z.number().int() }) }),
   fleetMessage,
+  z.object({ type: z.literal('refreshReply'), session: z.string(), reply: refreshReply }),
 ]);
 export type ToReplica = z.infer<typeof toReplica>;

@@ -4,6 +4,7 @@
 //   holder ─▶ connect ─▶ 200 ─▶ hello ─▶ what the report owes … ─▶ loss ─▶ wait (up to 5 s) ─▶ connect
 
 import { readHolder } from '#operator/kubernetes/election/holder.ts';
+import type { RefreshCall, RefreshReply } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { backOff } from '#proxy/common/primitives/back-off.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
@@ -14,6 +15,7 @@ import {
   fleetSince,
   peerPath,
   peerProtocol,
+  refreshCallsSince,
   toReplica,
   type FleetMessage,
   type ToLeader,
@@ -27,6 +29,7 @@ export interface PeerClientOptions {
   readonly report: FleetReport;
   /** Receives the leader's merged result of all proxies' reports. */
   readonly onMessage: (message: FleetMessage) => void;
+  readonly onRefreshReply: (session: string, reply: RefreshReply) => void;
   /** PEM. */
   readonly readCa: () => string;
   readonly readToken: () => Promise<string>;
@@ -75,6 +78,11 @@ export class PeerClient implements AsyncDisposable {
   /** Lossy. */
   sendFleet(message: FleetMessage): void {
     this.link?.sendFleet(message);
+  }
+
+  /** Returns false unless a leader that knows such calls is connected and keeps up. */
+  sendRefreshCall(session: string, call: RefreshCall): boolean {
+    return this.link?.sendRefreshCall(session, call) === true;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -165,6 +173,7 @@ class PeerLink {
       },
       take: (message) => {
         if (message.type === 'welcome') this.minor = message.protocol.minor;
+        else if (message.type === 'refreshReply') options.onRefreshReply(message.session, message.reply);
         else options.onMessage(message);
       },
       drained: () => {
@@ -191,6 +200,12 @@ class PeerLink {
 
   sendFleet(message: FleetMessage): void {
     if (this.state === 'open' && this.minor >= fleetSince) this.send(message);
+  }
+
+  sendRefreshCall(session: string, call: RefreshCall): boolean {
+    if (this.state !== 'open' || this.minor < refreshCallsSince) return false;
+    this.send({ type: 'refreshCall', session, call });
+    return true;
   }
 
   sayBye(): void {

@@ -15,7 +15,7 @@ export interface PeerHandlerDeps {
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
   readonly log: Log;
-  readonly fleet: Pick<FleetSharing, 'reported' | 'left'>;
+  readonly fleet: Pick<FleetSharing, 'reported' | 'left' | 'refreshes'>;
   /** Replicas that receive the leader's results. This module adds and removes them. */
   readonly listeners: Set<(message: FleetMessage) => void>;
 }
@@ -37,6 +37,11 @@ export function peerHandler({ remote, verifier, clock, log, fleet, listeners }: 
       };
       const take = (message: ToLeader): void => {
         if (message.type === 'fleet') return fleet.reported(from, message);
+        if (message.type === 'refreshCall') {
+          const reply = fleet.refreshes.take(message.call);
+          if (reply !== null) send({ type: 'refreshReply', session: message.session, reply });
+          return;
+        }
         if (message.type === 'hello') {
           from.name = message.identity.slice(0, 512);
           send({ type: 'welcome', protocol: peerProtocol });

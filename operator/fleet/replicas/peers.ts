@@ -17,7 +17,7 @@ import { peerHandler } from './peer-handler.ts';
 import { RemoteSessions } from './remote-sessions.ts';
 import { FleetReport } from './report.ts';
 
-export interface PeersOptions extends Omit<PeerClientOptions, 'report' | 'onMessage'> {
+export interface PeersOptions extends Omit<PeerClientOptions, 'report' | 'onMessage' | 'onRefreshReply'> {
   readonly election: Pick<Election, 'leading' | 'holder' | 'former' | 'onChange' | 'onHolder'>;
   readonly sessions: Sessions;
   readonly verifier: IdentityVerifier;
@@ -66,8 +66,14 @@ class ReplicaPeers implements Peers {
       },
       sendToAll: (message) => replicas.forEach((send) => send(message)),
       sendToLeader: (message) => this.client.sendFleet(message),
+      sendRefreshCall: (session, call) => this.client.sendRefreshCall(session, call),
     });
-    this.client = new PeerClient({ ...options, report, onMessage: (message) => this.fleet.onMessage(message) });
+    this.client = new PeerClient({
+      ...options,
+      report,
+      onMessage: (message) => this.fleet.onMessage(message),
+      onRefreshReply: (session, reply) => sessions.find(session)?.sendRefreshReply(reply),
+    });
     this.remote = new RemoteSessions({
       views: sessions.views,
       clock,

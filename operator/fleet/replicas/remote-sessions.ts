@@ -12,7 +12,7 @@ import type { SessionAcks } from '#operator/fleet/publish/acks.ts';
 import { diagnosticCodes, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import { maxBehind, maxRejected, type FleetMessage, type SessionReport, type ToLeader } from './messages.ts';
 
-export type AboutSessions = Exclude<ToLeader, FleetMessage>;
+export type AboutSessions = Exclude<ToLeader, FleetMessage | { readonly type: 'refreshCall' }>;
 
 export interface RemoteOptions {
   readonly views: Views;

@@ -13,6 +13,8 @@
 //                             ◀─────      fleet{topic, values…}: the reports of all proxies, merged (fleet-topics.ts); lossy
 //                             ◀─────      ask{id, question…}
 //   answer{id, value}         ─────▶      within the time that the question states
+//   refreshCall{call}         ─────▶      for the leader: who refreshes a login session (login-refreshes.ts); lossy
+//                             ◀─────      refreshReply{reply}
 //   token{token}              ─────▶      before the old one expires
 //                             ◀─────      tickets{epoch, secret}: of TLS sessions, the same for the whole fleet
 //                             ◀─────      health{…}: the replica has become stale, or is current again
@@ -20,6 +22,7 @@
 
 import { z } from 'zod';
 import { asOf } from './as-of.ts';
+import { refreshCall, refreshReply } from './reports/login-refreshes.ts';
 
 /**
  * A minor version adds things that an older peer is not sent or may ignore. A different major version is refused.
@@ -129,6 +132,7 @@ export const toOperator = z.discriminatedUnion('type', [
   z.object({ type: z.literal('need'), digest: versionText, from: z.number().int().nonnegative() }),
   z.object({ type: z.literal('report'), topic: z.string().max(128), payload: z.unknown() }),
   z.object({ type: z.literal('token'), token: z.string() }),
+  z.object({ type: z.literal('refreshCall'), call: refreshCall }),
   /** `error` explains why there is no value; `` on success. */
   z.object({ type: z.literal('answer'), id: z.number().int(), value: z.unknown(), error: z.string().max(2048) }),
 ]);
@@ -176,6 +180,7 @@ export const toProxy = z.discriminatedUnion('type', [
   }),
   /** `ms` is how long the operator waits for the answer. */
   z.object({ type: z.literal('ask'), id: z.number().int(), question: z.string(), input: z.unknown(), ms: z.number() }),
+  z.object({ type: z.literal('refreshReply'), reply: refreshReply }),
   z.object({ type: z.literal('goodbye'), reason: z.string() }),
 ]);
 export type ToProxy = z.infer<typeof toProxy>;

@@ -2,6 +2,7 @@
 // apply() for one change at a time, and live() at any time. The sink is the runtime.
 
 import type { FleetState } from '#proxy/common/contract/reports/fleet-topics.ts';
+import type { RefreshCall, RefreshReply } from '#proxy/common/contract/reports/login-refreshes.ts';
 import type { LiveChange, Rejection, UnitChange } from '#proxy/common/contract/messages.ts';
 import type { LargeStats } from './large-contents.ts';
 import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
@@ -44,6 +45,9 @@ export interface UnitSink {
 export interface FleetMember {
   /** Set by the source. Lossy: returns false if no operator is connected. */
   report: ((topic: string, payload: unknown) => boolean) | null;
+  /** Set by the source. Returns false unless an operator that knows such calls is connected. */
+  sendRefreshCall?: (call: RefreshCall) => boolean;
+  onRefreshReply?: (reply: RefreshReply) => void;
   /** Called when an operator starts accepting reports. `localAddress` is the proxy's end of that connection, if it has one. */
   connected(localAddress?: string): void;
   /** Receives the merged reports of all proxies. */

@@ -18,6 +18,7 @@ import {
   type ToProxy,
   type WireUnit,
 } from '#proxy/common/contract/messages.ts';
+import { type RefreshCall, refreshesSince } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -65,6 +66,8 @@ export class StreamConversation {
   private readonly self: ProxySelf;
   private readonly log: Log;
   private connection: Connection | null = null;
+  /** The minor protocol version of the connected operator; -1 until its welcome. */
+  private operatorMinor = -1;
   private collected: Collected | null = null;
   /** Serialises applies and the sending of tables. */
   private work: Promise<void> = Promise.resolve();
@@ -91,7 +94,10 @@ export class StreamConversation {
     this.log = log;
     this.now = now;
     sink.onVerdict = (result) => this.resendVerdict(result);
-    if (sink.fleet !== undefined) sink.fleet.report = (topic, payload) => this.report(topic, payload);
+    if (sink.fleet !== undefined) {
+      sink.fleet.report = (topic, payload) => this.report(topic, payload);
+      sink.fleet.sendRefreshCall = (call) => this.sendRefreshCall(call);
+    }
     this.answers = new Answers(sink.fleet);
   }
 
@@ -103,6 +109,7 @@ export class StreamConversation {
   /** Sends the hello, after any running apply has finished. */
   connected(connection: Connection): void {
     this.connection = connection;
+    this.operatorMinor = -1;
     this.collected = null;
     this.lastAsOf = null;
     this.enqueue(connection, () => {
@@ -146,6 +153,7 @@ export class StreamConversation {
         if (message.health !== undefined && connection.avoids?.(message.health) === true)
           return connection.fail('it is stale or cannot read some objects; trying other operators');
         this.takeHealth(message.health);
+        this.operatorMinor = message.protocol.minor;
         connection.welcomed();
         return this.sink.fleet?.connected(connection.localAddress?.());
       case 'health':
@@ -176,6 +184,8 @@ export class StreamConversation {
           if (this.connection === connection) connection.send(answer);
         });
         return;
+      case 'refreshReply':
+        return this.sink.fleet?.onRefreshReply?.(message.reply);
       case 'goodbye':
         return connection.goodbye(message.reason);
       default:
@@ -188,6 +198,13 @@ export class StreamConversation {
     const size = Buffer.byteLength(JSON.stringify(payload) ?? '');
     if (this.connection === null || size > maxReportBytes) return false;
     this.connection.send({ type: 'report', topic, payload });
+    return true;
+  }
+
+  /** An older operator would end the stream at a message that it does not know. */
+  private sendRefreshCall(call: RefreshCall): boolean {
+    if (this.connection === null || this.operatorMinor < refreshesSince) return false;
+    this.connection.send({ type: 'refreshCall', call });
     return true;
   }
 

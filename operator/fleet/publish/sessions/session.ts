@@ -18,6 +18,7 @@ import {
   type ToOperator,
   type ToProxy,
 } from '#proxy/common/contract/messages.ts';
+import type { RefreshCall, RefreshReply } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
@@ -63,6 +64,7 @@ export interface SessionDeps {
   readonly tickets: (view: View) => ToProxy | null;
   readonly large: LargeUnits;
   readonly reported: (topic: string, payload: unknown) => void;
+  readonly onRefreshCall: (call: RefreshCall) => void;
   /** How recent the view's objects are; null = no replica can be ahead of this one. */
   readonly dated: () => Dated | null;
   readonly health: () => OperatorHealth;
@@ -186,6 +188,8 @@ export class Session {
         return;
       case 'answer':
         return this.questions.take(message);
+      case 'refreshCall':
+        return this.deps.onRefreshCall(message.call);
       case 'token':
         void this.renew(message.token);
         return;
@@ -221,6 +225,12 @@ export class Session {
   sendFleet(topic: string, { values, proxies }: FleetState): void {
     if (this.phase === 'closed' || this.minor < fleetSince || this.outgoing.full) return;
     this.outlet.send({ type: 'fleet', topic, values: { ...values }, proxies });
+  }
+
+  /** Skipped while the outlet is full. The proxy then refreshes the login session by itself. */
+  sendRefreshReply(reply: RefreshReply | null): void {
+    if (reply !== null && this.phase !== 'closed' && !this.outgoing.full)
+      this.outlet.send({ type: 'refreshReply', reply });
   }
 
   /** Excludes the session from status until it acknowledges something. */

@@ -7,6 +7,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { AckState, SessionAcks } from '../acks.ts';
 import { isTopic, type FleetState, type FleetValues } from '#proxy/common/contract/reports/fleet-topics.ts';
 import { protocolVersion, type OperatorHealth, type ToProxy } from '#proxy/common/contract/messages.ts';
+import { type RefreshCall, withoutLeader } from '#proxy/common/contract/reports/login-refreshes.ts';
 import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
@@ -87,6 +88,8 @@ export class Sessions {
   readonly departures = new Departures(() => this.options.clock.now());
   /** Returns how long a required watch has been failing if this replica is stale, and otherwise 0. */
   staleMs: () => number = () => 0;
+  /** Passes a proxy's call about the refresh of a login to the leader. Returns false if no leader can be reached. */
+  relayRefreshCall: (from: Session, call: RefreshCall) => boolean = () => false;
   private readonly tickets = new FleetTickets();
   private readonly options: Required<SessionsOptions>;
   private readonly sessions = new Map<string, Session>();
@@ -161,8 +164,12 @@ export class Sessions {
         proxies: 1,
       });
     };
+    const onRefreshCall = (call: RefreshCall): void => {
+      // Tenants control runners and sidecars, which must not hold leases or fill the share of another namespace.
+      if (role !== 'proxies' || !this.relayRefreshCall(session, call)) session.sendRefreshReply(withoutLeader(call));
+    };
     const about = { viewFor, tickets, changed, dated, reported, large: this.large, health: () => this.health };
-    const deps = { clock, random, log, times, build, renew, ...about };
+    const deps = { clock, random, log, times, build, renew, onRefreshCall, ...about };
     const session = new Session({ id, identity, view, outlet }, deps);
     this.sessions.set(id, session);
     if (this.unproven.has(who, from)) session.doubt();

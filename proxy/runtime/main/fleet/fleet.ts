@@ -14,6 +14,7 @@ import {
   type FleetValues,
   type TopicName,
 } from '#proxy/common/contract/reports/fleet-topics.ts';
+import type { RefreshCall, RefreshReply } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import type { FleetMember } from '#proxy/runtime/sources/source.ts';
 import type { Timer } from '#proxy/common/process/clock.ts';
@@ -34,6 +35,8 @@ type Answer = (input: unknown, signal: AbortSignal) => unknown;
 
 export class Fleet implements FleetMember, Disposable {
   report: ((topic: string, payload: unknown) => boolean) | null = null;
+  sendRefreshCall?: (call: RefreshCall) => boolean;
+  onRefreshReply?: (reply: RefreshReply) => void;
   private readonly deps: FleetDeps;
   private readonly parts = new Map<TopicName, Part>();
   private readonly answers = new Map<string, Answer>();
