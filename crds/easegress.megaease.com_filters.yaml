@@ -1038,7 +1038,7 @@ spec:
                 sessionDuration:
                   type: string
                   maxLength: 64
-                  description: How long a login lasts. With 0s, as long as its tokens are valid or can be refreshed, up to 7 days of refreshes.
+                  description: Keeps a session for exactly this long, even if the provider refuses to refresh it. With 0s, a session lasts as long as its tokens are valid or can be refreshed, up to 7 days.
                 authorizationParams:
                   type: object
                   description: Additional query parameters for the login page, such as `audience` or `access_type`.

@@ -6,12 +6,13 @@
 import { assumingChart } from '#operator/dialects/gateway-api/compile/options.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { commandFields, readArguments } from './input/arguments.ts';
-import { hasErrors, checkRepository, variantErrors } from './input/check-input.ts';
+import { hasErrors, checkRepository, placed, variantErrors } from './input/check-input.ts';
 import { asNotes, findingLines, lines, placeOf, printed } from './print.ts';
 import { whyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { easegressNotes, fromEasegress } from './from-easegress.ts';
+import { loginWarnings } from './input/login-warnings.ts';
 import { readInput } from './input/read-input.ts';
 import { uncheckedNotes } from './input/unchecked.ts';
 import type { Terminal } from './terminal.ts';
@@ -23,7 +24,7 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   const input = withAssumedObjects(assumingChart(await readInput(asked, terminal)));
   const { skipped = [] } = input;
   const checked = checkRepository(input, terminal.now);
-  const found = [...checked.findings, ...variantErrors(input)];
+  const found = [...checked.findings, ...placed(loginWarnings(checked.units), input), ...variantErrors(input)];
   const { findings, assumed } = withoutAssumed(found, input);
   const errors = findings.filter(({ severity }) => severity === 'error').length;
   const warnings = findings.filter(({ severity }) => severity === 'warning').length;

@@ -12,7 +12,7 @@ export interface Background<T> {
   /** Null until the first successful fetch. */
   readonly value: T | null;
   readonly isFailing: boolean;
-  /** Fetches again, unless that was done within the last 10 s. Resolves when the fetch ends, whatever its outcome. */
+  /** Fetches again, unless that was done within the last 5 s. Resolves when the fetch ends, whatever its outcome. */
   renew(): Promise<void>;
 }
 
@@ -38,7 +38,7 @@ export interface BackgroundOptions<T> {
 const maxFetchMs = 10_000;
 const firstBackOffMs = 1000;
 const maxBackOffMs = 60_000;
-const shortestPauseMs = 10_000;
+const shortestPauseMs = 5000;
 
 export class BackgroundFetch<T> implements Background<T>, Disposable {
   /** How many fetches run in this thread. `easegress test` waits for them. */

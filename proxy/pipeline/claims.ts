@@ -11,11 +11,15 @@ const perToken = ['at_hash', 'auth_time', 'c_hash', 'exp', 'iat', 'jti', 'nbf', 
 const longNumber = /\d{16}/;
 
 export class Claims {
+  /** For claims from a login in a browser: the path at which the user can log out, if there is one. */
+  readonly logoutPath: string | undefined;
   private readonly encoded: string;
+  private parsed: Mapping | null = null;
   private key: string | null = null;
 
   /** `encoded` is a JSON object in base64 or base64url. */
-  constructor(encoded: string) {
+  constructor(encoded: string, logoutPath?: string) {
+    this.logoutPath = logoutPath;
     this.encoded = encoded;
   }
 
@@ -27,6 +31,12 @@ export class Claims {
     return Buffer.from(this.encoded, 'base64').toString();
   }
 
+  /** All requests of a login session share this object, so it must not be changed. */
+  get values(): Mapping {
+    return (this.parsed ??= this.parse());
+  }
+
+  /** Returns a copy that the caller may change. */
   parse(): Mapping {
     const claims = parseClaims(this.json);
     return isMapping(claims) ? claims : {};
@@ -38,7 +48,7 @@ export class Claims {
    */
   get cacheKey(): string {
     if (this.key !== null) return this.key;
-    const claims = this.parse();
+    const claims = this.values;
     const hasSubject = (claims['sub'] ?? '') !== '';
     const lasting = Object.entries(claims).filter(([name]) => !hasSubject || !perToken.includes(name));
     return (this.key = hash('sha256', JSON.stringify(lasting), 'base64url'));

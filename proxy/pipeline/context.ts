@@ -444,6 +444,7 @@ function copyOfRequest(request: PipelineRequest): PipelineRequest {
     tunnel: null,
     deadline,
     verifiedToken,
+    hasSeveralIssuers: request.hasSeveralIssuers,
     verifiedUser,
     finalize,
     host: request.host,

@@ -21,6 +21,7 @@ import type { OriginalRequest } from './original-request.ts';
 import type { Background } from './background.ts';
 import type { Claims } from './claims.ts';
 import type { DataThread } from './data-thread.ts';
+import type { LoginState } from './login-state.ts';
 import type { Packet } from './packet.ts';
 import type { TraceContext } from './trace-context.ts';
 import type { AttemptSpan, Operation, RequestTrace } from './request-trace.ts';
@@ -35,6 +36,8 @@ export interface PipelineRequest extends RequestHead {
   deadline?: number | undefined;
   /** The JSON Web Token of this request, once a filter has verified it. */
   verifiedToken?: string | undefined;
+  /** The filter that verified the token accepts several issuers, so no single claim of it identifies a user. */
+  hasSeveralIssuers?: boolean | undefined;
   /** The name of the user, once a filter has verified a password or an opaque token. */
   verifiedUser?: string | undefined;
   finalize?: UpstreamRequest['finalize'];
@@ -229,6 +232,9 @@ export interface RequestContext {
   setClaims(claims: Claims): void;
   /** The claims of the last token that was verified in DEFAULT, or null. Adds them to `usedClaims`. */
   readClaims(): Claims | null;
+  /** Like readClaims(), for a check that only admits or refuses the request. Caches need not tell its users apart. */
+  readonly verifiedClaims: Claims | null;
+  readonly login: LoginState;
   /** Adds to `usedClaims`. */
   noteClaimsUse(claims: Claims): void;
   /** A template or step has used this header of the client, in lower case. Steps then keep their response private. */

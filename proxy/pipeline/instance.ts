@@ -52,7 +52,7 @@ export interface PipelineParts {
   readonly now: () => number;
   /** As in PipelineTraits; absent for branches. */
   readonly hash?: string;
-  readonly identifies?: boolean;
+  readonly identifyingFilters?: number;
 }
 
 /** A former version of an upstream, which stays usable until release(). */
@@ -74,7 +74,7 @@ export class PipelineInstance implements RunningFlow {
   readonly title: string;
   readonly data: Readonly<Record<string, unknown>>;
   readonly hash: string;
-  readonly identifies: boolean;
+  readonly identifyingFilters: number;
   readonly caches: boolean;
   readonly edge: Edge | null;
   readonly reroutes: boolean;
@@ -93,7 +93,7 @@ export class PipelineInstance implements RunningFlow {
     this.data = parts.data;
     this.filters = parts.filters;
     this.hash = parts.hash ?? '';
-    this.identifies = parts.identifies ?? false;
+    this.identifyingFilters = parts.identifyingFilters ?? 0;
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
     this.edge = parts.filters.map(({ instance }) => instance.edge).reduce(prevailingEdge, null);
     this.reroutes = parts.filters.some(({ instance }) => instance.reroutes === true);
@@ -162,14 +162,18 @@ export class PipelineInstance implements RunningFlow {
 
   /** Another instance with the same filters, which counts its own requests. The caller must release() it once. */
   copy(): PipelineInstance {
-    const { name, title, nodes, data, now, hash, identifies } = this;
+    const { name, title, nodes, data, now, hash, identifyingFilters } = this;
     const filters = this.filters.map((filter) => filter.retain());
-    return new PipelineInstance({ name, title, nodes, filters, data, now, hash, identifies });
+    return new PipelineInstance({ name, title, nodes, filters, data, now, hash, identifyingFilters });
   }
 
   /** The version of `upstream` for this instance's requests. Undefined if that is still the current version. */
   formerVersionOf(upstream: Upstream): Upstream | undefined {
     return this.retirement?.upstreams.get(upstream)?.upstream;
+  }
+
+  get identifies(): boolean {
+    return this.identifyingFilters > 0;
   }
 
   /** Whether any of its filters accepts CONNECT. */

@@ -11,12 +11,14 @@ export interface OriginalRequest {
   readonly route: string;
   /** The client has a certificate, or a filter on its route may tell the server who the client is. */
   readonly isIdentified: boolean;
+  /** The number of those filters. A client's certificate counts as one more. */
+  readonly identifyingFilters?: number;
 }
 
 export interface PipelineTraits {
   readonly hash: string;
   readonly caches: boolean;
-  readonly identifies: boolean;
+  readonly identifyingFilters: number;
 }
 
 export function originalRequestOf(
@@ -25,11 +27,19 @@ export function originalRequestOf(
   pipelines: readonly (PipelineTraits | null)[],
 ): OriginalRequest {
   let route = path;
-  let isIdentified = (peer.tls?.certificate ?? null) !== null;
+  let identifyingFilters = Number((peer.tls?.certificate ?? null) !== null);
   for (const pipeline of pipelines) {
     if (pipeline === null) continue;
     route += ` ${pipeline.hash}`;
-    isIdentified ||= pipeline.identifies;
+    identifyingFilters += pipeline.identifyingFilters;
   }
-  return { authority: head.authority, target: head.target, headers: head.headers.clone(), route, isIdentified };
+  const { authority, target, headers } = head;
+  return {
+    authority,
+    target,
+    headers: headers.clone(),
+    route,
+    isIdentified: identifyingFilters > 0,
+    identifyingFilters,
+  };
 }

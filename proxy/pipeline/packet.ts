@@ -7,6 +7,8 @@ export interface Packet {
   readonly clientId: string;
   /** Empty if the client has sent none. Only renameUser() changes it. */
   username: string;
+  /** For Connect: the broker has taken `username` from a claim of the token in the password. */
+  readonly isNamedByClaim?: boolean;
   /** Only for Connect. */
   readonly password: Buffer | undefined;
   /** The topic of a message, the filter of a subscription without `$share/group/`, or for Connect the will's topic. */

@@ -43,7 +43,7 @@ export function preparePipeline(
     return new PipelineInstance({
       ...pipeline,
       hash: unit.hash,
-      identifies: filters.some(({ kind }) => deps.filters.get(kind)?.schema.identifies === true),
+      identifyingFilters: filters.filter(({ kind }) => deps.filters.get(kind)?.schema.identifies === true).length,
       nodes: buildNodes(flow, { schemas, held, timer: deps.timer, pipeline, ...steps }),
       // The copy has no spare capacity.
       filters: filters.slice(),

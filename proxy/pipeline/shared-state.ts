@@ -12,6 +12,7 @@ import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
 import type { SideEffects } from './side-effects.ts';
 import type { FailedBranch, PipelineRequest, RequestContext, RouteCaptures, RoutePath } from './filter.ts';
+import { LoginState } from './login-state.ts';
 import type { Packet } from './packet.ts';
 import type { Operation, RequestTrace } from './request-trace.ts';
 import type { Workflow } from './workflow.ts';
@@ -56,6 +57,7 @@ export class SharedState {
   consumerName = '';
   claims: Claims | null = null;
   usedClaims = noClaims;
+  login: LoginState | null = null;
   operationId = '';
   isLogged = true;
   loggedTarget: string;
@@ -142,7 +144,8 @@ export abstract class SharedStateAccessors {
   }
 
   get originalRequest(): OriginalRequest | null {
-    return this.shared.originalRequest;
+    const { originalRequest, login } = this.shared;
+    return originalRequest === null || login === null ? originalRequest : login.forCaches(originalRequest);
   }
 
   get waited(): number {
@@ -179,6 +182,14 @@ export abstract class SharedStateAccessors {
 
   get usedClaims(): readonly Claims[] {
     return this.shared.usedClaims;
+  }
+
+  get login(): LoginState {
+    return (this.shared.login ??= new LoginState());
+  }
+
+  get verifiedClaims(): Claims | null {
+    return this.shared.claims;
   }
 
   readClaims(): Claims | null {

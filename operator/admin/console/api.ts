@@ -322,7 +322,7 @@ export interface FlowStep {
   readonly kind: string;
   /** Empty for DEFAULT. */
   readonly namespace: string;
-  /** The method and path template of a step, the `path` of a node in a branch, or empty. */
+  /** The method and path template of a step, the `path` of a node in a branch, the summary of a login, or empty. */
   readonly request: string;
   readonly pools: readonly {
     readonly id: string;

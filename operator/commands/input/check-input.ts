@@ -56,6 +56,17 @@ export function checkRepository(input: Input, now: () => number): CheckResult {
   return { ...checked, findings: withUndecided(checked.findings.filter(isReal), input.objects) };
 }
 
+/** Adds the locations to findings that compile has not made, and leaves out those of objects that are not checked. */
+export function placed(found: readonly Diagnostic[], { objects, checked }: Input): PlacedFinding[] {
+  const byKey = new Map(objects.map((object) => [keyOf(object), object]));
+  return found.flatMap((one) => {
+    const object = byKey.get(keyOf(one.object));
+    return object === undefined || !checked.has(keyOf(object))
+      ? []
+      : { ...one, location: locationOf(object, one.path) };
+  });
+}
+
 /** If several overlays define an object, only the first is compiled. This validates the fields of the others. */
 export function variantErrors({ skipped = [], compiler }: Input): PlacedFinding[] {
   return skipped.flatMap(({ object }) => {

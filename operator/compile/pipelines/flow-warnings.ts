@@ -6,6 +6,7 @@ import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
 import type { FlowContent } from './flow.ts';
+import { forgeableHeaders } from './forgeable-headers.ts';
 import { lateFailures } from './late-failures.ts';
 import type { Place } from '../engine/inputs.ts';
 
@@ -41,7 +42,8 @@ export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object
     const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
     return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
   });
-  return [...ofFilters, ...lateFailures(flow, filters, { object, path })];
+  const forgeable = stage === 'after' ? [] : forgeableHeaders({ flow, names, filters }, { object, path });
+  return [...ofFilters, ...lateFailures(flow, filters, { object, path }), ...forgeable];
 }
 
 function unknownNamespaces(

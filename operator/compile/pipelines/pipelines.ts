@@ -28,6 +28,7 @@ import { forwarderRetry } from '../upstreams/policies.ts';
 import { policyWarnings } from '../upstreams/policy-warnings.ts';
 import { filterNamed, type ServiceReference } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
+import { cookieDomainRefusal } from '../tenancy/cookie-domain.ts';
 import { insideOf } from '../tenancy/servers.ts';
 import { isTooLarge, sizeFinding } from '../engine/unit-size.ts';
 import { takePools } from '../upstreams/upstreams.ts';
@@ -382,6 +383,7 @@ function compileFilter(
   const asked = insideOf(read, filter, (filter.from ?? source).origin, place);
   const retry = forwarderRetry(filter, policies, place);
   const diagnostics = [...taken.diagnostics, ...missing, ...findings, ...asked.refused, ...asked.warnings];
+  diagnostics.push(...cookieDomainRefusal(read, filter, place));
   if (retry.warning !== undefined) diagnostics.push(retry.warning);
   const { upstreams, units } = taken;
   const spec = withCanonicalPem(taken.spec);

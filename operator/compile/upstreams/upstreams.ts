@@ -264,6 +264,7 @@ function upstreamOf(
   if (fitted?.warning !== undefined)
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.healthCheck`, fitted.warning));
   ineffective.push(...(fitted?.ineffective ?? []));
+  const tls = around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values);
   const content: UpstreamContent = {
     title: poolTitle(filter.name, use.role),
     servers,
@@ -284,7 +285,7 @@ function upstreamOf(
     ...(pool.proxyProtocol === undefined ? {} : { proxyProtocol: pool.proxyProtocol }),
     ...policiesOf(pool, applied?.policies ?? filter.policies, applied?.inheritedPolicies),
     ...(use.redirects ? { redirects: use.redirects } : {}),
-    tls: around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values),
+    tls: use.serverName === undefined ? tls : { ...tls, serverName: use.serverName },
   };
   // One invalid field disables a whole health check or sticky session, so all fields of that setting are ineffective.
   if (content.health === undefined) ineffective.push('healthCheck');

@@ -42,7 +42,7 @@ export interface Replicas {
   /** Used by followers. */
   sendToLeader(message: FleetMessage): void;
   /** Used by followers. Returns false if no leader can be reached. */
-  sendRefreshCall(session: string, call: RefreshCall): boolean;
+  sendRefreshCall?(session: string, call: RefreshCall): boolean;
 }
 
 type OwnProxies = Pick<Sessions, 'reported' | 'share'> & Partial<Pick<Sessions, 'relayRefreshCall'>>;
@@ -78,7 +78,7 @@ export class FleetSharing implements Disposable {
     this.cancel = this.schedule();
     this.refreshes = new RefreshLeases(clock);
     sessions.relayRefreshCall = (from, call) => {
-      if (replicas !== null && !replicas.leading) return replicas.sendRefreshCall(from.id, call);
+      if (replicas !== null && !replicas.leading) return replicas.sendRefreshCall?.(from.id, call) === true;
       from.sendRefreshReply(this.refreshes.take(call));
       return true;
     };

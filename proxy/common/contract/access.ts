@@ -26,7 +26,7 @@ export interface AccessFields {
 }
 
 /** Replaces the usual matching of old and new list entries, which is by name and then by position. */
-type Pairing = (parents: Parents) => (readonly [before: unknown, after: unknown])[];
+export type Pairing = (parents: Parents) => (readonly [before: unknown, after: unknown])[];
 
 export type AccessGroup = [presence: AccessRule, fields: AccessFields, pairing: Pairing | undefined];
 export type Access = AccessRule | AccessFields | AccessGroup;

@@ -3,6 +3,7 @@
 
 import type { z } from 'zod';
 import type { AccessFields, AccessGroup } from './access.ts';
+import type { Authentication } from './authentication.ts';
 
 export interface PoolUse {
   /** The pool's path in the spec, such as `pools[0]`. */
@@ -14,7 +15,9 @@ export interface PoolUse {
   readonly pool: Readonly<Record<string, unknown>>;
   /** Certificates are verified without `mtls` even in Easegress's form, as Easegress does for this pool. */
   readonly verifies?: true;
-  /** The field at `path` is a URL, from which the pool was made. It stays in the spec. */
+  /** The name that the servers' certificates must have, instead of the name of the Service. */
+  readonly serverName?: string;
+  /** The field at `path` is not a pool, but a URL or a Service from which the pool was made. It stays in the spec. */
   readonly fromUrl?: true;
   /** Its Service is that of a Knative revision, and requests have the headers that name the revision. */
   readonly knative?: true;
@@ -91,6 +94,11 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly since: string;
   /** It may authenticate clients or tell the server who they are. Caches treat all requests of its routes as personal. */
   readonly identifies?: true;
+  readonly authentication?: (spec: z.infer<S>) => Authentication;
+  /** The client's request headers that never survive the filter if it ends with this result. `*` matches any text. */
+  readonly removedHeaders?: (spec: z.infer<S>, result: string) => readonly string[];
+  /** For `explain` and the console: short phrases for the settings that change who gets what. `false` is left out. */
+  readonly summary?: (spec: z.infer<S>) => readonly (string | false)[];
   /** Whether it needs `scope.consumers()`, the Consumers in the namespace of the object that has its fields. */
   readonly usesConsumers?: (spec: z.infer<S>) => boolean;
   /** Kinds that people guess for this filter, in lower case, each with the field to use or ``. */
@@ -157,6 +165,10 @@ export interface ReducedSpec<T> {
   readonly spec: T;
   /** What is different, as the start of a sentence. */
   readonly effect: string;
+}
+
+export function summaryPhrases(schema: FilterSchema | undefined, spec: Readonly<Record<string, unknown>>): string[] {
+  return schema?.summary?.(spec).filter((phrase) => phrase !== false) ?? [];
 }
 
 export function eventSeries(unit: string, filter: string, kind: string): string {

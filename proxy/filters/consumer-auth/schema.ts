@@ -56,6 +56,8 @@ export const consumerAuthSchema = defineFilterSchema({
   },
   role: 'guard',
   identifies: true,
+  removedHeaders: ({ consumerHeader }) => [consumerHeader],
+  authentication: ({ consumerHeader }) => ({ userHeaders: [consumerHeader] }),
   usesConsumers: () => true,
   guesses: { consumer: '', consumers: '', quota: '' },
   status: 'stable',

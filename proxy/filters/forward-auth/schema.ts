@@ -124,6 +124,7 @@ export const forwardAuthSchema = defineFilterSchema({
   },
   status: 'stable',
   identifies: true,
+  authentication: ({ copyHeaders }) => ({ userHeaders: copyHeaders }),
   untrusted: 'yes',
   since: '0.1.0',
   events: ['denied', 'failed', 'cached'],

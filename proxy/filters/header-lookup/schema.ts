@@ -41,6 +41,7 @@ export const headerLookupSchema = defineFilterSchema({
   access: { ...each(noDirection, 'headerKey', 'data', 'etcdPrefix', 'pathRegExp'), headerSetters: weakerIfUnset },
   status: 'stable',
   identifies: true,
+  authentication: ({ headerSetters }) => ({ userHeaders: headerSetters.map(({ headerKey }) => headerKey) }),
   untrusted: 'yes',
   since: '0.1.0',
   check: ({ data = '', etcdPrefix = '' }) => {

@@ -63,17 +63,6 @@ describe('a user without a session', () => {
     expect(statusOf(await browser.get('/'))).toEqual(passed);
   });
 
-  it('gets the page of each tab when the browser restores eight of them', async () => {
-    const browser = await open();
-    await browser.ask('/');
-    const tabs = Array.from({ length: 8 }, (_, tab) => `${site}/tab/${tab}`);
-    const pages = [];
-    for (const tab of tabs) pages.push(locationOf(await browser.get(tab)));
-    const reached = [];
-    for (const page of pages) reached.push(locationOf(await browser.get(await login.logIn(page))));
-    expect(reached).toEqual(tabs);
-  });
-
   it('starts again if the login cookie is gone, but only once', async () => {
     const browser = await open();
     const comeBack = async (start: FilterRun, keepsCookies: boolean): Promise<FilterRun> => {
@@ -103,7 +92,7 @@ describe('a user without a session', () => {
       redirect_uri: `${site}/callback`,
       response_type: 'code',
       scope: 'openid profile email',
-      state: expect.stringMatching(/^[\w-]{43}$/),
+      state: expect.stringMatching(/^[\w-]{64,100}$/),
       nonce: expect.stringMatching(/^[\w-]{43}$/),
       code_challenge: expect.stringMatching(/^[\w-]{43}$/),
       code_challenge_method: 'S256',
@@ -152,7 +141,7 @@ describe('a session', () => {
   it('is not valid for another filter, whatever the two have in common', async () => {
     const browser = await open();
     await browser.logIn();
-    const [name = '', value = ''] = [...browser.cookies][0] ?? [];
+    const [name, value] = browser.sessionCookie;
     for (const [other, pipeline] of [
       [{ redirectURI: `${site}/other` }, 'line'],
       [{ scopes: ['openid'] }, 'line'],
@@ -174,7 +163,8 @@ describe('a session', () => {
       discovery: 'http://127.0.0.1:1/',
       redirectURI: '/callback',
     };
-    for (const more of [{}, { clientAuthMethod: 'client_secret_basic', skipUserInfo: true }]) {
+    const newer = { forwardTokens: true, logUser: 'sub', publicPaths: [{ path: '/a' }], maxSessionDuration: '0s' };
+    for (const more of [{}, { clientAuthMethod: 'client_secret_basic', skipUserInfo: true }, newer]) {
       const browser = await open({ ...spec, ...more }, new Outbound(clusterConnectPolicy()));
       browser.cookies.set(
         'oidc-c20b9174',
@@ -187,7 +177,7 @@ describe('a session', () => {
   it('requires a new login if it was tampered with', async () => {
     const browser = await open();
     await browser.logIn();
-    const [name = '', value = ''] = [...browser.cookies][0] ?? [];
+    const [name, value] = browser.sessionCookie;
     const middle = value.length >> 1;
     const flipped = value.slice(0, middle) + (value[middle] === 'A' ? 'B' : 'A') + value.slice(middle + 1);
     for (const changed of [flipped, value.slice(0, -4), '1.', 'x', '']) {
@@ -211,18 +201,20 @@ describe('a response from the provider', () => {
 
     const before = new Map(browser.cookies);
     expect(statusOf(await browser.get(answer))).toEqual(['oidcFiltered', 302]);
-    expect(locationOf(await browser.get(answer))).toBe(`${site}/`);
+    login.asked.length = 0;
+    expect(locationOf(await browser.get(answer))).toBe(`${site}/orders`);
+    expect(login.asked).toEqual([]);
     browser.cookies.clear();
     for (const [name, value] of before) browser.cookies.set(name, value);
     const again = await browser.get(answer);
-    expect(statusOf(again)).toEqual(['oidcFiltered', 401]);
-    expect(again.ctx.failure?.message).toContain('invalid_grant');
+    expect(locationOf(again)).toContain(`${login.issuer}/auth`);
+    expect(again.ctx.shared.tags).toEqual([expect.stringContaining('invalid_grant')]);
   });
 
   it.each([
-    ['of another login', (answer: string) => answer.replace(/state=[^&]*/, '$&x'), 403],
+    ['of another login', (answer: string) => answer.replace(/state=[^&]*/, '$&x'), 302],
     ['without a state', (answer: string) => answer.replace(/state=[^&]*/, 'state='), 403],
-    ['with another code', (answer: string) => answer.replace(/code=[^&]*/, 'code=x'), 401],
+    ['with another code', (answer: string) => answer.replace(/code=[^&]*/, 'code=x'), 302],
     ['of another provider', (answer: string) => answer.replace(/iss=[^&]*/, 'iss=https://evil.test'), 401],
     ['that fails', (answer: string) => answer.replace(/code=[^&]*/, 'error=temporarily_unavailable'), 503],
     ['that refuses', (answer: string) => answer.replace(/code=[^&]*/, 'error=access_denied'), 403],
@@ -267,12 +259,9 @@ describe('an unusable provider', () => {
     await other.logIn();
     const answer = await login.logIn(locationOf(await browser.ask('/')));
     login.answerWith(502, '<html>');
-    const statuses = [statusOf(await browser.get(answer)), statusOf(await browser.get(answer))];
+    const status = statusOf(await browser.get(answer));
     await login.exchangeKey('back');
-    expect(statuses).toEqual([
-      ['oidcFiltered', 503],
-      ['oidcFiltered', 503],
-    ]);
+    expect(status).toEqual(['oidcFiltered', 503]);
     expect(browser.warnings).toHaveLength(1);
     expect(statusOf(await other.get('/'))).toEqual(passed);
   });

@@ -3,12 +3,15 @@
 // does not.
 
 import { withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
-import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { OutboundCall } from '#proxy/common/process/outbound.ts';
 import { parseWithLongIntegers } from '#proxy/common/primitives/exact-json.ts';
-import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
-import { jsonObjectIn, type OAuthAnswer, OAuthClient } from '#proxy/toolkit/credentials/oauth-client.ts';
+import { type OAuthAnswer, OAuthClient } from '#proxy/toolkit/credentials/oauth-client.ts';
+import type { ProviderCalls } from '#proxy/toolkit/credentials/provider-service.ts';
 import type { OidcSpec } from './schema.ts';
+import { SigningKeys } from './signing-keys.ts';
 
 export const timeoutMs = 5000;
 /** Characters. */
@@ -38,39 +41,50 @@ interface LibraryRequest {
 
 export class ProviderRequests {
   private readonly redirectURI: string;
-  private readonly outbound: FilterScope['outbound'];
+  private readonly calls: ProviderCalls;
   private readonly client: OAuthClient;
+  private readonly keys: SigningKeys;
 
   constructor(
     spec: OidcSpec,
     credentials: { readonly id: string; readonly secret: string },
-    { outbound }: FilterScope,
+    { calls, clock }: { readonly calls: ProviderCalls; readonly clock: Clock },
   ) {
     this.redirectURI = spec.redirectURI;
-    this.outbound = outbound;
-    this.client = new OAuthClient({ ...credentials, method: spec.clientAuthMethod }, outbound);
+    this.calls = calls;
+    this.client = new OAuthClient({ ...credentials, method: spec.clientAuthMethod }, calls);
+    this.keys = new SigningKeys(clock, (url) => calls.fetch({ url, signal: AbortSignal.timeout(timeoutMs) }));
   }
 
-  async fetch(endpoints: Endpoints, url: string, request: LibraryRequest): Promise<Response> {
-    const { body, headers, signal = AbortSignal.timeout(timeoutMs) } = request;
-    const call = { url, headers, signal };
-    if (body instanceof URLSearchParams) {
-      // This must exactly match what the login page received, but the library derives it from the callback URL.
-      if (body.has('redirect_uri') && !this.redirectURI.startsWith('/')) body.set('redirect_uri', this.redirectURI);
-      const takesPost = endpoints.token_endpoint_auth_methods_supported?.includes('client_secret_post') ?? true;
-      const answer = await this.client.post(call, body, takesPost ? 'client_secret_post' : 'client_secret_basic');
-      return Response.json(tokensIn(answer));
-    }
-    if (url === URL.parse(endpoints.jwks_uri ?? '')?.href)
-      return Response.json(keysIn(await this.outbound.fetch(call)));
-    const { type, body: text } = await this.userInfo(call);
-    // The library calls json(), which would round long integers, such as the IDs of users.
-    const json = async (): Promise<unknown> => parseWithLongIntegers(text.trimStart());
-    return Object.assign(new Response(text, { headers: { 'Content-Type': type } }), { json });
+  /** The `fetch` for one operation of the library, which asks for keys right after it has received a signed token. */
+  fetchFor(endpoints: Endpoints): (url: string, request: LibraryRequest) => Promise<Response> {
+    let signedToken = '';
+    return async (url, { body, headers, signal = AbortSignal.timeout(timeoutMs) }) => {
+      const call = { url, headers, signal };
+      if (body instanceof URLSearchParams) {
+        const tokens = await this.tokens(endpoints, call, body);
+        signedToken = textOf(tokens['id_token']);
+        return Response.json(tokens);
+      }
+      if (url === URL.parse(endpoints.jwks_uri ?? '')?.href)
+        return Response.json({ keys: await this.keys.keysFor(signedToken, url) });
+      const { type, body: text } = await this.userInfo(call);
+      signedToken = text;
+      // The library calls json(), which would round long integers, such as the IDs of users.
+      const json = async (): Promise<unknown> => parseWithLongIntegers(text.trimStart());
+      return Object.assign(new Response(text, { headers: { 'Content-Type': type } }), { json });
+    };
   }
 
-  async userInfo(call: Parameters<FilterScope['outbound']['ask']>[0]): Promise<{ type: string; body: string }> {
-    const answer = await this.outbound.ask({ ...call, repeatable: true });
+  private async tokens(endpoints: Endpoints, call: OutboundCall, form: URLSearchParams): Promise<Mapping> {
+    // This must exactly match what the login page received, but the library derives it from the callback URL.
+    if (form.has('redirect_uri') && !this.redirectURI.startsWith('/')) form.set('redirect_uri', this.redirectURI);
+    const takesPost = endpoints.token_endpoint_auth_methods_supported?.includes('client_secret_post') ?? true;
+    return tokensIn(await this.client.post(call, form, takesPost ? 'client_secret_post' : 'client_secret_basic'));
+  }
+
+  async userInfo(call: OutboundCall): Promise<{ type: string; body: string }> {
+    const answer = await this.calls.ask({ ...call, repeatable: true });
     const { status } = answer;
     if (status === 401 || status === 403) throw new LoginRefused(`UserInfo refuses the access token with ${status}`);
     if (status !== 200) throw statusError(status);
@@ -107,20 +121,12 @@ function failureOf({ status, json, error }: OAuthAnswer): Error {
   return error === '' ? statusError(status) : new Error(reason);
 }
 
-function keysIn(text: string): Mapping {
-  const { keys } = jsonObjectIn(text);
-  if (!Array.isArray(keys) || keys.length === 0) throw new Error('the response from `jwks_uri` has no keys');
-  // The library compares even an empty `kid` with that of the token.
-  return { keys: keys.filter(isMapping).map((key) => ({ ...withoutEmptyMembers(key), kid: key['kid'] })) };
-}
-
-/** The library's error codes for responses that are invalid, as opposed to missing. */
+/** The library's error codes for invalid responses. An unknown key is an outage, because the key set may lag behind. */
 const wrongAnswers: ReadonlySet<unknown> = new Set([
   'OAUTH_INVALID_RESPONSE',
   'OAUTH_JSON_ATTRIBUTE_COMPARISON_FAILED',
   'OAUTH_JWT_CLAIM_COMPARISON_FAILED',
   'OAUTH_JWT_TIMESTAMP_CHECK_FAILED',
-  'OAUTH_KEY_SELECTION_FAILED',
 ]);
 
 /** The library wraps errors, also those of `fetch`. Messages of the JSON parser would quote the response. */

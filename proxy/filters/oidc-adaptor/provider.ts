@@ -3,36 +3,35 @@
 import type * as Client from 'openid-client';
 import { withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { parseWithLongIntegers } from '#proxy/common/primitives/exact-json.ts';
 import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type ProviderCalls, providerCalls } from '#proxy/toolkit/credentials/provider-service.ts';
+import { type IssuedTokens, lifetimeOf } from './lifetime.ts';
+import { type Login, restartingState } from './pending-logins.ts';
 import { LoginRefused, ProviderRequests, timeoutMs, unwrapped } from './provider-requests.ts';
 import type { OidcSpec } from './schema.ts';
-import { type Login, newState } from './session-cookies.ts';
 import type { Session } from './session.ts';
-import { addedClaimsOf, idClaimsOf, userInfoOf } from './user-claims.ts';
+import { claimsWithNewToken, claimsWithOldToken, idClaimsOf, type UserInfo } from './user-claims.ts';
 
 /** How often the discovery document is fetched. */
-const discoveryMs = 600_000;
-/** How long after a login tokens are still refreshed, if `sessionDuration` is not set. */
-const refreshableMs = 7 * 86_400_000;
-/** Refreshing early keeps a token from expiring on its way to the server. */
-const refreshAheadMs = 30_000;
+export const discoveryMs = 600_000;
 /** Maximum concurrent token requests, and separately UserInfo requests. */
 const maxRequests = 64;
-/** Lifetime of a session whose tokens have no expiry. */
-const defaultSeconds = 3600;
 /** Matched against the issuer or the logout URL. */
 const cognito = /cognito-idp\.|\.amazoncognito\.com\//;
+const entraId = /\.microsoftonline\.|\/\/sts\.windows\.net\/|\.(?:ciam|b2c)login\.com\//;
+/** Entra ID refuses a longer logout URL with AADSTS90015, and keeps its session. */
+const maxEntraUrl = 2000;
 
 export interface Provider {
   /** Null until discovery has succeeded. */
-  loginPage(login: Omit<Login, 'until' | 'target'>, challenge: string, redirectURI: string): string | null;
+  loginPage(login: Login, redirectURI: string): string | null;
   /** Exchanges the code in the query for tokens. Rejects with LoginRefused, unless the provider is silent. */
-  session(query: string, login: Login, redirectURI: string): Promise<Session>;
+  session(query: URLSearchParams, login: Login, redirectURI: string): Promise<Session>;
   /** Rejects like `session`. */
   refresh(session: Session): Promise<Session>;
-  /** Null if the provider has none. */
+  /** The provider's logout page, or else `postLogoutRedirectURI`. Null if there is neither. */
   logoutPage(idToken: string, redirectURI: string): string | null;
 }
 
@@ -40,110 +39,137 @@ type Metadata = Client.ServerMetadata;
 type Tokens = Client.TokenEndpointResponse & Client.TokenEndpointResponseHelpers;
 
 export async function openProvider(spec: OidcSpec, secret: string, scope: FilterScope): Promise<Provider> {
-  const metadata = metadataSource(spec, scope);
+  const calls = providerCalls(scope, 'service', spec.discovery ?? '');
+  const metadata = metadataSource(spec, scope, calls);
   const client = await import('openid-client');
   // A value from a file or Secret usually ends with a line break.
   const id = scope.value(spec.clientId).replace(/\r?\n$/, '');
-  const requests = new ProviderRequests(spec, { id, secret }, scope);
+  const clock = { now: () => scope.now(), timer: (ms: number, run: () => void) => scope.timer(ms, run) };
+  const requests = new ProviderRequests(spec, { id, secret }, { calls, clock });
   const scopes = spec.scopes ?? (spec.discovery === undefined ? ['user'] : ['openid', 'profile', 'email']);
   const isOpenId = scopes.includes('openid');
-  let latest: { readonly metadata: Metadata; readonly configuration: Client.Configuration } | null = null;
   const [limited, limitedUserInfo] = [limiter(), limiter()];
   const userInfoTrouble = scope.trouble(
     spec.discovery ?? spec.userinfoEndpoint ?? '',
     'the UserInfo request failed; the login continues without its claims',
   );
 
-  function configured(): Client.Configuration | null {
+  /** Each operation gets its own configuration, so that the library caches no keys (signing-keys.ts). */
+  function configuration(): Client.Configuration {
     const { value } = metadata;
-    if (value === null) return null;
-    if (latest?.metadata === value) return latest.configuration;
+    if (value === null) throw new Error('the discovery document has not been loaded yet');
     // ProviderRequests adds the secret.
-    const configuration = new client.Configuration(value, id, secret, client.None());
-    configuration[client.customFetch] = (url, request) => requests.fetch(value, url, request);
-    configuration.timeout = timeoutMs / 1000;
+    const made = new client.Configuration(value, id, secret, client.None());
+    made[client.customFetch] = requests.fetchFor(value);
+    made.timeout = timeoutMs / 1000;
     // The configured URL decides whether a provider without TLS is acceptable.
     const configuredUrl = spec.discovery ?? value.token_endpoint ?? '';
-    if (configuredUrl.startsWith('http:')) client.allowInsecureRequests(configuration);
+    if (configuredUrl.startsWith('http:')) client.allowInsecureRequests(made);
     // The library only verifies public-key signatures. Tokens straight from the token endpoint need no such check
     // (OpenID Connect Core 3.1.3.7).
     const onlyHmac = /^(?:HS\d+,?)+$/.test(String(value.id_token_signing_alg_values_supported));
-    if (value.jwks_uri !== undefined && !onlyHmac) client.enableNonRepudiationChecks(configuration);
-    latest = { metadata: value, configuration };
-    return configuration;
+    if (value.jwks_uri !== undefined && !onlyHmac) client.enableNonRepudiationChecks(made);
+    return made;
   }
 
-  function required(): Client.Configuration {
-    const configuration = configured();
-    if (configuration === null) throw new Error('the discovery document has not been loaded yet');
-    return configuration;
+  let latest: { readonly metadata: Metadata | null; readonly configuration: Client.Configuration } | null = null;
+  /** Building a URL calls nobody, so one configuration serves all the requests of clients without a session. */
+  function forUrls(): Client.Configuration {
+    if (latest?.metadata !== metadata.value) latest = { metadata: metadata.value, configuration: configuration() };
+    return latest.configuration;
   }
 
-  async function exchange(query: string, login: Login, redirectURI: string): Promise<Session> {
+  async function exchange(query: URLSearchParams, login: Login, redirectURI: string): Promise<Session> {
     const url = new URL(redirectURI);
-    url.search = query;
+    url.search = query.toString();
     // The issuer is only known from a discovery document.
     if (spec.discovery === undefined) url.searchParams.delete('iss');
-    const tokens = await client.authorizationCodeGrant(required(), url, {
-      expectedState: login.state,
-      pkceCodeVerifier: login.verifier,
-      idTokenExpected: isOpenId,
-      ...(isOpenId ? { expectedNonce: login.nonce } : {}),
-    });
+    const tokens = await limited(() =>
+      client.authorizationCodeGrant(configuration(), url, {
+        expectedState: login.state,
+        pkceCodeVerifier: login.verifier,
+        idTokenExpected: isOpenId,
+        ...(isOpenId ? { expectedNonce: login.nonce } : {}),
+      }),
+    );
     const { id_token: idToken = '' } = tokens;
-    const accessToken = accessTokenOf(tokens);
-    const userInfo = idToken === '' ? await askWho(accessToken) : userInfoOf(idToken);
-    return { accessToken, idToken, userInfo, ...lifetimeOf(tokens, spec) };
+    const session = { accessToken: accessTokenOf(tokens), idToken, ...lifetimeOf(issued(tokens), spec) };
+    if (idToken !== '') return { ...session, ...claimsWithNewToken(idToken, await userInfoOf(session)) };
+    // Without an ID token, nothing else identifies the user, so a failure here fails the login.
+    const info = await limitedUserInfo(() => askWho(session.accessToken));
+    return { ...session, ...claimsWithOldToken({ idToken, userInfo: '' }, info) };
   }
 
   async function refresh(former: Session): Promise<Session> {
-    const tokens = await client.refreshTokenGrant(required(), former.refresh?.token ?? '');
-    const session = {
-      idToken: former.idToken,
-      userInfo: former.userInfo,
-      accessToken: accessTokenOf(tokens),
-      ...lifetimeOf(tokens, spec, former.refresh),
-    };
-    const { id_token: idToken } = tokens;
-    if (idToken === undefined || former.idToken === '') return session;
+    const tokens = await limited(() => client.refreshTokenGrant(configuration(), former.refresh?.token ?? ''));
+    const newToken = former.idToken === '' ? undefined : tokens.id_token;
     // OpenID Connect Core 12.2.
-    if (tokens.claims()?.sub !== idClaimsOf(former.idToken)['sub'])
+    if (newToken !== undefined && tokens.claims()?.sub !== idClaimsOf(former.idToken)['sub'])
       throw new LoginRefused('the refreshed ID token belongs to another user');
-    return { ...session, idToken };
+    const session = {
+      accessToken: accessTokenOf(tokens),
+      idToken: newToken ?? former.idToken,
+      ...lifetimeOf(issued(tokens), spec, former),
+    };
+    const info = await userInfoOf(session);
+    const claims =
+      newToken === undefined ? claimsWithOldToken(former, info) : claimsWithNewToken(newToken, info, former);
+    return { ...session, ...claims };
   }
 
-  /** For providers without ID tokens. Nothing else identifies the user, so a failure here fails the login. */
-  async function askWho(accessToken: string): Promise<string> {
+  /** For providers without ID tokens, whose responses need not have a subject. */
+  async function askWho(accessToken: string): Promise<Mapping> {
     const url = metadata.value?.userinfo_endpoint;
-    if (url === undefined) return btoa('{}');
+    if (url === undefined) return {};
     const headers = { Authorization: `Bearer ${accessToken}` };
     const { body } = await requests.userInfo({ url, headers, signal: AbortSignal.timeout(timeoutMs) });
-    return Buffer.from(JSON.stringify(parseWithLongIntegers(body.trimStart()))).toString('base64');
+    return mappingOf(parseWithLongIntegers(body.trimStart()));
   }
 
-  /** Adds the UserInfo claims (OpenID Connect Core 5.3). During an outage, the claims of `former` are kept. */
-  async function withClaims(session: Session, former?: Session): Promise<Session> {
-    const { accessToken, idToken } = session;
-    if (idToken === '') return session;
-    let claims: Mapping = {};
+  /** OpenID Connect Core 5.3. Never rejects. */
+  async function userInfoOf({ accessToken, idToken }: Pick<Session, 'accessToken' | 'idToken'>): Promise<UserInfo> {
+    if (idToken !== '' && (spec.skipUserInfo === true || metadata.value?.userinfo_endpoint === undefined))
+      return 'absent';
     try {
-      if (spec.skipUserInfo !== true && metadata.value?.userinfo_endpoint !== undefined) {
-        const subject = String(idClaimsOf(idToken)['sub']);
-        claims = await limitedUserInfo(() => client.fetchUserInfo(required(), accessToken, subject));
-      }
+      return await limitedUserInfo<Mapping>(() =>
+        idToken === ''
+          ? askWho(accessToken)
+          : client.fetchUserInfo(configuration(), accessToken, String(idClaimsOf(idToken)['sub'])),
+      );
     } catch (error) {
       scope.count('userinfo_failed');
       userInfoTrouble(error);
-      if (former !== undefined && !(error instanceof LoginRefused)) claims = addedClaimsOf(former);
+      return error instanceof LoginRefused ? 'absent' : 'unavailable';
     }
-    return { ...session, userInfo: userInfoOf(idToken, claims) };
+  }
+
+  function logoutPage(idToken: string, redirectURI: string): string | null {
+    const { issuer, end_session_endpoint: endpoint } = metadata.value ?? {};
+    const { postLogoutRedirectURI: next } = spec;
+    if (endpoint === undefined) return next === undefined ? null : new URL(next).href;
+    const pageWith = (parameters: Record<string, string>): string =>
+      client.buildEndSessionUrl(forUrls(), parameters).href;
+    if (cognito.test(`${issuer} ${endpoint}`) || 'cognito:username' in idClaimsOf(idToken)) {
+      // Cognito has its own parameters, and requires a page to go to next. Its login page will do: the unknown state
+      // restarts the login.
+      const again = {
+        response_type: 'code',
+        redirect_uri: redirectURI,
+        scope: scopes.join(' '),
+        state: restartingState(),
+      };
+      return pageWith(next === undefined ? again : { logout_uri: next });
+    }
+    const withoutHint = next === undefined ? {} : { post_logout_redirect_uri: next };
+    const page = pageWith(idToken === '' ? withoutHint : { id_token_hint: idToken, ...withoutHint });
+    // Other providers may insist on the hint.
+    return page.length > maxEntraUrl && entraId.test(`${issuer} ${endpoint}`) ? pageWith(withoutHint) : page;
   }
 
   return {
-    loginPage({ state, nonce }, challenge, redirectURI) {
-      const configuration = configured();
-      if (configuration === null) return null;
-      const page = client.buildAuthorizationUrl(configuration, {
+    loginPage({ state, nonce, verifier }, redirectURI) {
+      if (metadata.value === null) return null;
+      const page = client.buildAuthorizationUrl(forUrls(), {
         ...spec.authorizationParams,
         client_id: id,
         response_type: 'code',
@@ -151,28 +177,14 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
         scope: scopes.join(' '),
         state,
         ...(isOpenId ? { nonce } : {}),
-        code_challenge: challenge,
+        code_challenge: sha256(verifier).toString('base64url'),
         code_challenge_method: 'S256',
       });
       return page.href;
     },
-    logoutPage(idToken, redirectURI) {
-      const { issuer, end_session_endpoint: endpoint } = metadata.value ?? {};
-      if (endpoint === undefined) return null;
-      const { postLogoutRedirectURI: next } = spec;
-      if (!cognito.test(`${issuer} ${endpoint}`) && !('cognito:username' in idClaimsOf(idToken))) {
-        return client.buildEndSessionUrl(required(), {
-          ...(idToken === '' ? {} : { id_token_hint: idToken }),
-          ...(next === undefined ? {} : { post_logout_redirect_uri: next }),
-        }).href;
-      }
-      // Cognito has its own parameters, and requires a page to go to next. Its login page will do: the unknown state
-      // restarts the login.
-      const again = { response_type: 'code', redirect_uri: redirectURI, scope: scopes.join(' '), state: newState(0) };
-      return client.buildEndSessionUrl(required(), next === undefined ? again : { logout_uri: next }).href;
-    },
-    session: async (query, login, redirectURI) => withClaims(await limited(() => exchange(query, login, redirectURI))),
-    refresh: async (session) => withClaims(await limited(() => refresh(session)), session),
+    logoutPage,
+    session: exchange,
+    refresh,
   };
 }
 
@@ -192,10 +204,10 @@ function limiter(): <T>(request: () => Promise<T>) => Promise<T> {
   };
 }
 
-function metadataSource(spec: OidcSpec, scope: FilterScope): { readonly value: Metadata | null } {
+function metadataSource(spec: OidcSpec, scope: FilterScope, calls: ProviderCalls): { readonly value: Metadata | null } {
   const { discovery: url } = spec;
   if (url !== undefined) {
-    return scope.background(url, async (signal) => readMetadata(await scope.outbound.read(url, signal)), discoveryMs);
+    return scope.background(url, async (signal) => readMetadata(await calls.read(url, signal)), discoveryMs);
   }
   const { authorizationEndpoint = '', tokenEndpoint = '', userinfoEndpoint = '' } = spec;
   return {
@@ -233,16 +245,6 @@ function accessTokenOf({ access_token: token }: Tokens): string {
   return token;
 }
 
-function lifetimeOf(tokens: Tokens, spec: OidcSpec, former?: Session['refresh']): Pick<Session, 'until' | 'refresh'> {
-  const now = Date.now();
-  const fixed = durationMs(spec.sessionDuration);
-  const last = former?.until ?? now + (fixed > 0 ? fixed : refreshableMs);
-  const expiry = Math.min(
-    now + (tokens.expires_in ?? defaultSeconds) * 1000,
-    (tokens.claims()?.exp ?? Infinity) * 1000,
-  );
-  const until = fixed > 0 ? last : expiry;
-  const token = tokens.refresh_token ?? former?.token;
-  const at = expiry - Math.min(refreshAheadMs, (expiry - now) / 4);
-  return token === undefined || at >= last ? { until } : { until, refresh: { token, at, until: last } };
+function issued(tokens: Tokens): IssuedTokens {
+  return { expiresIn: tokens.expires_in, exp: tokens.claims()?.exp, refreshToken: tokens.refresh_token };
 }

@@ -230,6 +230,19 @@ describe('the URL that the user requested', () => {
   });
 });
 
+describe('the logout of a user with many groups', () => {
+  it.each([
+    { endpoint: 'https://login.microsoftonline.com/t/oauth2/v2.0/logout', groups: 60, hasHint: false },
+    { endpoint: 'https://login.microsoftonline.com/t/oauth2/v2.0/logout', groups: 2, hasHint: true },
+    { endpoint: 'https://shop.okta.test/logout', groups: 60, hasHint: true },
+  ])('at $endpoint with $groups groups has the ID token: $hasHint', async ({ endpoint, groups, hasHint }) => {
+    login.groups = { id_token: groupIds(groups) };
+    login.edit(discovery, (json) => ({ ...json, end_session_endpoint: endpoint }));
+    const browser = await loggedIn({ logoutPath: '/logout' });
+    expect(new URL(locationOf(await browser.get('/logout'))).searchParams.has('id_token_hint')).toBe(hasHint);
+  });
+});
+
 describe('the logout at Cognito', () => {
   async function logOut(spec: object): Promise<object> {
     const endpoint = 'https://shop.auth.eu-west-1.amazoncognito.com/logout';

@@ -4,13 +4,16 @@
 //
 //   lock · next free byte | entries: (digest, two deadlines, start, length) × n | results, as a ring
 
+import { maxRecordMs } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { type Expiry, hasExpired } from '#proxy/common/process/expiry.ts';
 import { withLock } from '#proxy/common/process/thread-lock.ts';
 
 export const refreshTableKey = 'login-refreshes';
 export const refreshTableWords = 512 * 1024;
-/** How long a result is kept at most. The new cookie only arrives with a response, which may be slow. */
+/** How long a result is usually kept. The new cookie only arrives with a response, which may be slow. */
 export const rememberMs = 60_000;
+/** Longer than all requests of a refresh can take. Another thread takes over after that, because the first has ended. */
+export const leaseMs = 20_000;
 
 const nextFreeAt = 4;
 const entriesAt = 8;
@@ -32,11 +35,11 @@ export class RefreshTable {
     this.bytes = Buffer.from(words.buffer, words.byteOffset, words.byteLength);
   }
 
-  /** Returns the stored result, if there is one. After `claimed`, the caller has `leaseMs` to refresh and call finish(). */
+  /** Returns the stored result, if there is one. After `claimed`, the caller has `forMs` to refresh and call finish(). */
   claim(
     digest: Buffer,
     now: number,
-    leaseMs: number,
+    forMs: number,
   ): 'claimed' | 'running' | { readonly result: string; readonly until: Expiry } {
     const { bytes } = this;
     return withLock(this.words, 0, () => {
@@ -46,7 +49,7 @@ export class RefreshTable {
         wall: bytes.readDoubleLE(entry + field.wall),
       };
       if (hasExpired(until, now) || !this.holds(entry, digest)) {
-        this.write(entry, digest, { monotonic: now + leaseMs, wall: Number.POSITIVE_INFINITY }, '');
+        this.write(entry, digest, { monotonic: now + forMs, wall: Number.POSITIVE_INFINITY }, '');
         return 'claimed';
       }
       const start = bytes.readUInt32LE(entry + field.start);
@@ -87,7 +90,7 @@ export class RefreshTable {
     const deadline = this.bytes.readDoubleLE(entry + field.monotonic);
     const isRunning = deadline > 0 && this.bytes.readUInt32LE(entry + field.length) === 0;
     // A lease is shorter than the life of a result, so by its deadline alone a running refresh would be dropped first.
-    return isRunning ? deadline + rememberMs : deadline;
+    return isRunning ? deadline + maxRecordMs : deadline;
   }
 
   private holds(entry: number, digest: Buffer): boolean {

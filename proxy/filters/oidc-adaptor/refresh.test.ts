@@ -2,7 +2,6 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { FilterRun } from '#test/support/harness/filter-run.ts';
 import { locationOf, LoginBrowser, specFor } from '#test/support/clients/login-browser.ts';
 import { LoginServer } from '#test/support/servers/login-server.ts';
-import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 let login: LoginServer;
 let minutes = 0;
@@ -29,14 +28,6 @@ async function loggedIn(spec: object = {}): Promise<LoginBrowser> {
 const tokenOf = ({ ctx }: FilterRun): string | undefined => ctx.request?.headers.get('x-access-token');
 const refreshCount = (): number => login.asked.filter((path) => path === '/token').length;
 
-/** Completes the request with a cacheable response of a server. */
-function respond(browser: LoginBrowser, { ctx }: FilterRun): HeaderList {
-  const headers = HeaderList.of(['Cache-Control', 'public, max-age=60']);
-  ctx.runResponseHooks({ status: 200, reason: '', headers, body: null });
-  browser.store(headers);
-  return headers;
-}
-
 describe('a session with a refresh token', () => {
   it('gets new tokens once for all concurrent requests, each time they expire', async () => {
     const browser = await loggedIn();
@@ -44,9 +35,9 @@ describe('a session with a refresh token', () => {
     for (minutes of [11, 22]) {
       const runs = await Promise.all([1, 2, 3].map(() => browser.get('/api', { 'Sec-Fetch-Mode': 'cors' })));
       const late = await browser.get('/');
-      expect(respond(browser, late).get('cache-control')).toBe('no-store');
+      expect(browser.respond(late).get('cache-control')).toBe('no-store');
       const next = await browser.get('/');
-      expect(respond(browser, next).has('set-cookie')).toBe(false);
+      expect(browser.respond(next).has('set-cookie')).toBe(false);
       for (const run of [...runs, late, next]) tokens.add(tokenOf(run));
     }
     expect([...tokens]).toEqual(Array(3).fill(expect.any(String)));
@@ -78,7 +69,7 @@ describe('a session with a refresh token', () => {
   it('is not extended beyond sessionDuration', async () => {
     const browser = await loggedIn({ sessionDuration: '15m' });
     minutes = 11;
-    expect(respond(browser, await browser.get('/')).get('set-cookie')).toContain('Max-Age=240;');
+    expect(browser.respond(await browser.get('/')).get('set-cookie')).toContain('Max-Age=240;');
     minutes = 16;
     expect((await browser.get('/')).response?.status).toBe(302);
   });
@@ -91,13 +82,167 @@ describe('a session with a refresh token', () => {
   });
 });
 
+describe('a logout', () => {
+  it('is not undone by a slow response, or by a request that was already on its way', async () => {
+    const [browser, other] = [await loggedIn({ logoutPath: '/logout' }), await loggedIn({ logoutPath: '/logout' })];
+    const old = new Map(browser.cookies);
+    minutes = 11;
+    const slow = await browser.get('/report');
+    browser.respond(await browser.get('/'));
+    await browser.get('/logout');
+    minutes = 15;
+    expect(browser.respond(slow).has('set-cookie')).toBe(false);
+    for (const [name, value] of old) browser.cookies.set(name, value);
+    expect((await browser.get('/')).response?.status).toBe(302);
+    expect(other.respond(await other.get('/')).has('set-cookie')).toBe(true);
+    expect(browser.events).toEqual(['logged_in', 'refreshed', 'logged_out']);
+  });
+
+  it('does not affect the next login of the same user', async () => {
+    const browser = await loggedIn({ logoutPath: '/logout' });
+    await browser.get('/logout');
+    minutes = 1;
+    await browser.logIn();
+    minutes = 12;
+    expect(browser.respond(await browser.get('/')).has('set-cookie')).toBe(true);
+  });
+});
+
+describe('maxSessionDuration', () => {
+  it('ends a session that is still refreshed, also if it is added after the login', async () => {
+    const browser = await loggedIn();
+    await browser.edit({ ...specFor(login), maxSessionDuration: '15m' });
+    minutes = 11;
+    expect(browser.respond(await browser.get('/')).has('set-cookie')).toBe(true);
+    minutes = 14.9;
+    expect((await browser.get('/')).result).toBe('');
+    minutes = 15;
+    expect((await browser.get('/')).response?.status).toBe(302);
+  });
+
+  it('keeps nobody in whom the provider refuses', async () => {
+    const browser = await loggedIn({ maxSessionDuration: '8h' });
+    login.fail('/token', 400, { error: 'invalid_grant' });
+    minutes = 11;
+    expect((await browser.get('/')).response?.status).toBe(302);
+  });
+});
+
+describe('a provider that is slow to refresh', () => {
+  /** Holds the responses of the token endpoint until the returned function is called. */
+  function holdTokens(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    login.deviations.set('/token', (_, next) => promise.then(next));
+    return resolve;
+  }
+
+  it.each([
+    { spec: {}, due: 9.9, waitMs: 500 },
+    { spec: { sessionDuration: '8h' }, due: 11, waitMs: 1500 },
+  ])('delays a valid session once, by $waitMs ms, and its tokens are not lost', async ({ spec, due, waitMs }) => {
+    const browser = await loggedIn(spec);
+    const [old, release] = [tokenOf(await browser.get('/')), holdTokens()];
+    minutes = due;
+    const waiting = browser.get('/');
+    await expect.poll(refreshCount).toBe(1);
+    browser.deps.clock.advance(waitMs);
+    expect([tokenOf(await waiting), tokenOf(await browser.get('/'))]).toEqual([old, old]);
+    release();
+    await expect.poll(() => browser.events).toContain('refreshed');
+    // The browser returns after the late tokens have expired too. Its own refresh token is spent by now.
+    minutes = due + 20;
+    browser.deps.clock.advance(20 * 60_000);
+    const later = await browser.get('/');
+    expect({ result: later.result, refreshes: refreshCount() }).toEqual({ result: '', refreshes: 2 });
+    expect(tokenOf(later)).not.toBe(old);
+    browser.respond(later);
+    expect(browser.respond(await browser.get('/')).has('set-cookie')).toBe(false);
+  });
+
+  it('is awaited by a session whose tokens have expired', async () => {
+    const browser = await loggedIn();
+    const release = holdTokens();
+    minutes = 11;
+    const waiting = browser.get('/');
+    await expect.poll(refreshCount).toBe(1);
+    browser.deps.clock.advance(4000);
+    release();
+    expect(browser.respond(await waiting).has('set-cookie')).toBe(true);
+  });
+});
+
+describe('the claims after a refresh', () => {
+  const groupsOf = ({ ctx }: FilterRun): unknown => ctx.verifiedClaims?.values['groups'];
+
+  it('come from UserInfo if there is no new ID token', async () => {
+    login.groups = { id_token: ['staff', 'admins'], userinfo: ['staff', 'admins'] };
+    const browser = await loggedIn();
+    login.edit('/token', (json) => ({ ...json, id_token: undefined }));
+    login.groups = { userinfo: ['staff'] };
+    minutes = 11;
+    expect(groupsOf(await browser.get('/'))).toEqual(['staff']);
+  });
+
+  it('follow a provider without ID tokens, and survive its outage', async () => {
+    const { discovery: _, ...client } = specFor(login);
+    const [authorizationEndpoint, tokenEndpoint, userinfoEndpoint] = ['auth', 'token', 'user'].map(
+      (path) => `${login.issuer}/${path}`,
+    );
+    const urls = { authorizationEndpoint, tokenEndpoint, userinfoEndpoint };
+    const browser = await LoginBrowser.open(login, { ...client, ...urls, scopes: ['profile'] });
+    login.fail('/user', 200, { id: 7, groups: ['admins'] });
+    await browser.logIn();
+    const groupsAt = async (time: number, status: number, body: unknown): Promise<unknown> => {
+      login.fail('/user', status, body);
+      minutes = time;
+      const run = await browser.get('/');
+      browser.respond(run);
+      return groupsOf(run);
+    };
+    expect(await groupsAt(11, 200, { id: 7, groups: ['staff'] })).toEqual(['staff']);
+    expect(await groupsAt(22, 502, '<html>')).toEqual(['staff']);
+    expect(await groupsAt(33, 401, {})).toBeUndefined();
+  });
+});
+
+describe('a new signing key', () => {
+  const keyFetches = (): number => login.asked.filter((path) => path === '/jwks').length;
+
+  it.each(['second', 'first'])('with the ID %s is fetched after a pause, and fails no login', async (kid) => {
+    const browser = await loggedIn();
+    await login.exchangeKey(kid);
+    browser.cookies.clear();
+    const returning = browser.logIn('/orders');
+    await expect.poll(refreshCount).toBe(1);
+    await expect.poll(() => (browser.deps.clock.advance(1000), keyFetches())).toBe(1);
+    expect(locationOf(await returning)).toBe('https://shop.test/orders');
+  });
+
+  it('is not looked for while the known keys fit, and the known keys serve while the key set fails', async () => {
+    const browser = await loggedIn();
+    browser.cookies.clear();
+    await browser.logIn();
+    expect(keyFetches()).toBe(0);
+    login.fail('/jwks', 502);
+    browser.deps.clock.advance(6 * 60_000);
+    minutes = 11;
+    expect({ result: (await browser.get('/')).result, fetches: keyFetches() }).toEqual({ result: '', fetches: 1 });
+  });
+
+  it('that the key set does not have yet is an outage, and admits nobody', async () => {
+    login.edit('/jwks', ({ keys }) => ({ keys: (keys as object[]).map((key) => ({ ...key, kid: 'former' })) }));
+    const browser = await LoginBrowser.open(login);
+    expect((await browser.logIn()).response?.status).toBe(503);
+  });
+});
+
 describe('authorizationParams', () => {
   it('are added to the login URL, but replace nothing', async () => {
     const authorizationParams = { audience: `a&${'b'.repeat(1000)}`, state: 'fixed', client_id: 'other' };
     const browser = await LoginBrowser.open(login, { ...specFor(login), authorizationParams });
     expect(Object.fromEntries(new URL(locationOf(await browser.ask('/'))).searchParams)).toMatchObject({
       audience: authorizationParams.audience,
-      state: expect.stringMatching(/^[\w-]{43}$/),
+      state: expect.stringMatching(/^[\w-]{64,}$/),
       client_id: 'shop',
     });
   });

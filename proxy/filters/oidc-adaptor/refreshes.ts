@@ -1,13 +1,18 @@
-// Shares a token refresh among the requests of a session, in all threads of a proxy. A browser sends many requests before
-// it has the new cookie, and a provider that rotates refresh tokens ends the session if one is used twice.
+// Refreshes a session once for all of its requests. A browser sends many requests before it has the new cookie, and a
+// provider that rotates refresh tokens ends the session if one is used twice.
+//
+//   requests of a thread ─▶ threads of a proxy (refresh-table.ts) ─▶ proxies of the fleet (fleet-refreshes.ts) ─▶ provider
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { maxRecordMs } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
+import { pause, type Timer } from '#proxy/common/process/clock.ts';
 import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
-import { type RefreshTable, rememberMs } from './refresh-table.ts';
+import type { FleetRefreshes, RefreshRecord } from './fleet-refreshes.ts';
+import { leaseMs, type RefreshTable, rememberMs } from './refresh-table.ts';
 import type { CookieSeal } from './sealed-cookies.ts';
-import { packSession, type Session, unpackSession } from './session.ts';
+import { packSession, refreshAheadMs, type Session, unpackSession } from './session.ts';
 
 /** A session and its `Set-Cookie` values. */
 export interface SessionWithCookies {
@@ -17,26 +22,40 @@ export interface SessionWithCookies {
 
 export type RefreshOutcome = SessionWithCookies | 'refused' | 'unavailable';
 
+export interface Refresh {
+  readonly outcome: Promise<RefreshOutcome>;
+  /** Resolves with null when requests whose session is still valid should stop waiting for the outcome. */
+  readonly patience: Promise<null>;
+}
+
 export interface RefreshDeps {
   readonly table: RefreshTable;
-  /** Encrypts the results in the table, so that no other filter can read or forge them. */
+  readonly fleet: FleetRefreshes;
+  /** The namespace of the filter, by which the leader bounds its memory. */
+  readonly namespace: string;
+  /** Encrypts the shared outcomes, so that neither another filter nor an operator can read or forge them. */
   readonly seal: CookieSeal;
   /** Monotonic milliseconds, the same in all threads. */
   readonly now: () => number;
+  readonly timer: Timer;
   /** Asks the provider. It must not reject. */
   readonly refresh: (session: Session) => Promise<RefreshOutcome>;
-  /** Makes the cookies for a session that another thread has refreshed. */
+  /** Makes the cookies for a session that another thread or proxy has refreshed. */
   readonly keep: (session: Session) => SessionWithCookies | null;
 }
 
-interface Entry {
-  readonly outcome: Promise<RefreshOutcome>;
+interface Entry extends Refresh {
   /** Null while the refresh is running, and after a refusal, which is final. */
   until: Expiry | null;
 }
 
-/** Longer than all requests of a refresh can take. Another thread takes over after that, because the first has ended. */
-const leaseMs = 20_000;
+/**
+ * How long a valid session waits for its refresh. Without any wait, the response would usually leave before the new cookies
+ * exist. With `sessionDuration`, a valid session may have expired tokens, which servers may refuse, so it waits longer.
+ */
+export const patienceMs = { validTokens: 500, expiredTokens: 1500 };
+/** After a failure of the provider, valid sessions do not wait at all for this long. */
+const outageMs = 15_000;
 const pollMs = 10;
 const retryMs = 5000;
 /** Limit on the total length of the old tokens. An outcome uses a few times as much memory. */
@@ -45,52 +64,96 @@ const maxCharacters = 1024 * 1024;
 export class Refreshes {
   private readonly entries = new RecentTexts<Entry>(maxCharacters);
   private readonly deps: RefreshDeps;
+  private outageUntil = -Infinity;
 
   constructor(deps: RefreshDeps) {
     this.deps = deps;
   }
 
-  async of(session: Session): Promise<RefreshOutcome> {
-    const key = JSON.stringify(session);
+  of(session: Session): Refresh {
+    const { seal, now } = this.deps;
+    const key = JSON.stringify([session.refresh?.at, session.refresh?.token, session.accessToken]);
     const known = this.entries.get(key);
-    if (known !== undefined && (known.until === null || !hasExpired(known.until, this.deps.now())))
-      return known.outcome;
-    const shared = this.refreshOnce(session, sha256(this.deps.seal.mark + key));
-    const entry: Entry = { outcome: shared.then(({ outcome }) => outcome), until: null };
-    this.entries.set(key, entry);
-    if ((await entry.outcome) !== 'refused') entry.until = (await shared).until;
-    return entry.outcome;
+    if (known !== undefined && (known.until === null || !hasExpired(known.until, now()))) return known;
+    const hasValidTokens = Date.now() < (session.refresh?.at ?? 0) + refreshAheadMs;
+    const usualMs = hasValidTokens ? patienceMs.validTokens : patienceMs.expiredTokens;
+    const waitMs = now() < this.outageUntil ? 0 : usualMs;
+    const shared = this.onceInProxy(
+      session,
+      sha256(seal.mark + key),
+      Date.now() < session.until ? now() + waitMs : Infinity,
+    );
+    const entry: Entry = {
+      patience: pause(this.deps, waitMs).then(() => null),
+      until: null,
+      outcome: shared.then(({ outcome, until }) => {
+        this.outageUntil = outcome === 'unavailable' ? now() + outageMs : -Infinity;
+        if (outcome !== 'refused') entry.until = until;
+        return outcome;
+      }),
+    };
+    this.entries.set(key, entry, session.userInfo.length);
+    return entry;
   }
 
-  private async refreshOnce(session: Session, digest: Buffer): Promise<{ outcome: RefreshOutcome; until: Expiry }> {
-    const { table, seal, refresh, now } = this.deps;
-    const purpose = `refresh ${digest.toString('hex')}`;
+  /** After the monotonic time `awaitedUntil`, no request waits for the outcome. */
+  private async onceInProxy(
+    session: Session,
+    digest: Buffer,
+    awaitedUntil: number,
+  ): Promise<{ outcome: RefreshOutcome; until: Expiry }> {
+    const { table, now } = this.deps;
     let found = table.claim(digest, now(), leaseMs);
     while (found === 'running') {
       await sleep(pollMs);
       found = table.claim(digest, now(), leaseMs);
     }
     if (found !== 'claimed') {
-      const stored = seal.open(purpose, found.result);
-      if (stored !== null) return { outcome: this.unpack(stored), until: found.until };
+      const outcome = this.open(digest, found.result);
+      if (outcome !== null) return { outcome, until: found.until };
     }
-    const outcome = await refresh(session);
-    const until = expiryIn(rememberedFor(outcome), now());
-    table.finish(
-      digest,
-      seal.seal(purpose, typeof outcome === 'string' ? outcome : packSession(outcome.session)),
-      until,
-    );
+    const { outcome, record, ms } = await this.onceInFleet(session, digest, awaitedUntil);
+    const until = expiryIn(ms, now());
+    table.finish(digest, record, until);
     return { outcome, until };
   }
 
-  private unpack(stored: Buffer): RefreshOutcome {
+  private async onceInFleet(
+    session: Session,
+    digest: Buffer,
+    awaitedUntil: number,
+  ): Promise<RefreshRecord & { outcome: RefreshOutcome }> {
+    const { fleet, namespace, seal, refresh, now } = this.deps;
+    const subject = { namespace, digest: digest.toString('base64url') };
+    const found = await fleet.claim(subject);
+    if (typeof found === 'object') {
+      const outcome = this.open(digest, found.record);
+      if (outcome !== null) return { ...found, outcome };
+    }
+    const outcome = await fleet.holdLease(subject, refresh(session));
+    const record = seal.seal(purposeOf(digest), typeof outcome === 'string' ? outcome : packSession(outcome.session));
+    const ms = rememberedFor(outcome, now() >= awaitedUntil);
+    // Without the lease, a refusal may only mean that another proxy has used the refresh token first.
+    if (found === 'claimed' || typeof outcome === 'object') fleet.finish(subject, { record, ms });
+    return { outcome, record, ms };
+  }
+
+  /** Null if the record was overwritten, or is not this filter's. */
+  private open(digest: Buffer, record: string): RefreshOutcome | null {
+    const stored = this.deps.seal.open(purposeOf(digest), record);
+    if (stored === null) return null;
     const text = stored.toString('latin1');
     return text === 'refused' || text === 'unavailable' ? text : (this.deps.keep(unpackSession(stored)) ?? 'refused');
   }
 }
 
-function rememberedFor(outcome: RefreshOutcome): number {
-  if (outcome === 'unavailable') return retryMs;
-  return outcome === 'refused' ? rememberMs : Math.min(rememberMs, outcome.session.until - Date.now());
+/** A record is sealed for another purpose than a cookie, so it cannot be used as one. */
+function purposeOf(digest: Buffer): string {
+  return `refresh ${digest.toString('hex')}`;
+}
+
+/** If no request has waited for the new tokens, the browser only gets them with its next request, which may be much later. */
+function rememberedFor(outcome: RefreshOutcome, isLate: boolean): number {
+  if (typeof outcome === 'string') return outcome === 'refused' ? rememberMs : retryMs;
+  return isLate ? maxRecordMs : Math.min(rememberMs, outcome.session.until - Date.now());
 }

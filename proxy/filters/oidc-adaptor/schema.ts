@@ -1,24 +1,73 @@
 // Fields of the OIDCAdaptor, which redirects users to a login page.
 
 import { z } from 'zod';
-import { each, harmless, noDirection, trustedUrl, upperLimit } from '#proxy/common/contract/access.ts';
+import {
+  type AccessRule,
+  amountOf,
+  each,
+  harmless,
+  noDirection,
+  trustedUrl,
+  upperLimit,
+  weakerIf,
+} from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
-import { durationField } from '#proxy/common/primitives/schema/duration.ts';
+import { textOf } from '#proxy/common/primitives/mapping.ts';
+import { hostName } from '#proxy/common/primitives/net/host-name.ts';
+import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 import {
   checkClaimHeaders,
   claimHeadersAccess,
   claimHeadersField,
+  logUserField,
 } from '#proxy/toolkit/credentials/claim-headers-schema.ts';
 import { clientAuthMethod } from '#proxy/toolkit/credentials/oauth-client-schema.ts';
+import { openProviderOf } from '#proxy/toolkit/credentials/open-providers.ts';
+import { providerPools, providerServiceField } from '#proxy/toolkit/credentials/provider-service-schema.ts';
 import { isServerUrl, serverUrl } from '#proxy/toolkit/fields/url-text.ts';
+
+const tokenHeaders = ['X-User-Info', 'X-ID-Token', 'X-Access-Token'];
+/** The headers that the filter sets besides those of `claimHeaders`. */
+export const ownHeaders: readonly string[] = [...tokenHeaders, 'X-Origin-Request-URL'];
+export const maxPublicPaths = 64;
+
+/** An older proxy rejects the filter, instead of serving it without such a field. */
+const protectsSince25 = { since: 25, protects: true };
+
+const pathField = (description: string, example: string) =>
+  requiredText(description, 1024).refine((path) => /^\/[^\s?#]*$/.test(path), {
+    error: `a path such as \`${example}\``,
+  });
+
+const publicPath = z
+  .strictObject({
+    path: pathField('Exact path.', '/manifest.json').optional(),
+    pathPrefix: pathField('This path and all paths below it. It matches whole segments.', '/hooks/').optional(),
+  })
+  .refine(({ path, pathPrefix }) => (path === undefined) !== (pathPrefix === undefined), {
+    error: 'either `path` or `pathPrefix`',
+  });
 
 const spec = z.strictObject({
   cookieName: requiredText('Prefix for the names of the session cookies.', 64)
     .refine((name) => headerToken.test(name), { error: 'a name for a cookie, such as `session`' })
     .default('oidc'),
+  cookieDomain: requiredText(
+    'Domain whose hosts share one session and one `redirectURI`. Every server in the domain receives the session cookies.',
+    253,
+  )
+    .refine(
+      (domain) => /^(?:[a-z\d_-]+\.)+[a-z][a-z\d-]*$/.test(domainOf({ cookieDomain: domain })) && !domain.includes(':'),
+      {
+        error: 'a domain such as `corp.example`, without a port or `*`',
+      },
+    )
+    .optional()
+    .meta(protectsSince25),
   clientId: sourced(requiredText('Client ID of the gateway at the provider.'), { secrets: true }),
   clientSecret: sourced(
     requiredText('Client secret. Sessions are encrypted with a key derived from it.').meta({
@@ -29,6 +78,9 @@ const spec = z.strictObject({
   discovery: serverUrl(
     'URL of the discovery document of an OpenID Connect provider, which ends with `/.well-known/openid-configuration`.',
   ).optional(),
+  service: providerServiceField(
+    "Kubernetes Service that gets the gateway's own calls to the origin of `discovery`. Browsers still use the public URL.",
+  ),
   authorizationEndpoint: serverUrl('URL of the login page, for providers without OpenID Connect.').optional(),
   tokenEndpoint: serverUrl('Token endpoint of such a provider.').optional(),
   userinfoEndpoint: serverUrl('User info endpoint of such a provider.').optional(),
@@ -44,8 +96,18 @@ const spec = z.strictObject({
     .optional(),
   skipUserInfo: flag('Passes on only the claims of the ID token, without asking the UserInfo endpoint.').optional(),
   claimHeaders: claimHeadersField,
+  forwardTokens: flag('With `false`, servers get neither the tokens nor `X-User-Info`. Default: `true`.')
+    .optional()
+    .meta(protectsSince25),
+  logUser: logUserField,
+  publicPaths: list(publicPath, maxPublicPaths, 'Paths that need no login, as browsers send them.')
+    .optional()
+    .meta({ since: 25 }),
+  maxSessionDuration: durationField('Ends a session at the latest this long after the login. 0s means no limit.')
+    .optional()
+    .meta({ ...protectsSince25, restricts: true }),
   sessionDuration: durationField(
-    'How long a login lasts. With 0s, as long as its tokens are valid or can be refreshed, up to 7 days of refreshes.',
+    'Keeps a session for exactly this long, even if the provider refuses to refresh it. With 0s, a session lasts as long as its tokens are valid or can be refreshed, up to 7 days.',
   )
     .default('0s')
     .meta({ restricts: true }),
@@ -54,15 +116,32 @@ const spec = z.strictObject({
     32,
     'Additional query parameters for the login page, such as `audience` or `access_type`.',
   ).optional(),
-  logoutPath: requiredText('Path that ends the session. It must lead to this filter.', 1024)
-    .refine((path) => /^\/[^\s?#]*$/.test(path), { error: 'a path such as `/logout`' })
-    .optional(),
+  logoutPath: pathField('Path that ends the session. It must lead to this filter.', '/logout').optional(),
   postLogoutRedirectURI: requiredText('URL that users get after the logout. Register it with the provider.', 2048)
     .refine(isServerUrl, { error: 'a URL such as `https://www.example/bye`' })
     .optional(),
 });
 
 export type OidcSpec = z.infer<typeof spec>;
+
+/** A session reaches more servers if the domain is new, or is not within the former domain. */
+const domainAccess: AccessRule = (before, after) => {
+  const [old = '', now = ''] = [before, after].map((value) => domainOf({ cookieDomain: textOf(value) }));
+  return weakerIf(now !== '' && !isWithin(now, old));
+};
+
+/** A path is opened unless an old entry has already covered it. */
+const publicPathsAccess: AccessRule = (before, after) => {
+  // The schema has accepted both values.
+  const [old = [], now = []] = [before, after] as OidcSpec['publicPaths'][];
+  const wasPublic = ({ path, pathPrefix = path }: (typeof now)[number]): boolean =>
+    old.some((one) =>
+      one.pathPrefix === undefined
+        ? one.path === path
+        : one.pathPrefix === pathPrefix || pathPrefix?.startsWith(one.pathPrefix.replace(/\/?$/, '/')),
+    );
+  return weakerIf(!now.every(wasPublic));
+};
 
 export const oidcAdaptorSchema = defineFilterSchema({
   kind: 'OIDCAdaptor',
@@ -72,25 +151,115 @@ export const oidcAdaptorSchema = defineFilterSchema({
   role: 'guard',
   guesses: { oidc: '', openidconnect: '' },
   access: {
-    ...harmless('postLogoutRedirectURI'),
+    ...harmless('postLogoutRedirectURI', 'logUser'),
     ...each(noDirection, 'cookieName', 'clientId', 'clientSecret', 'clientAuthMethod'),
-    ...each(noDirection, 'scopes', 'skipUserInfo', 'authorizationParams', 'logoutPath'),
+    ...each(noDirection, 'scopes', 'skipUserInfo', 'authorizationParams', 'logoutPath', 'service'),
     ...each(trustedUrl, 'discovery', 'authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint', 'redirectURI'),
-    sessionDuration: upperLimit,
+    maxSessionDuration: upperLimit,
+    // Setting it keeps users in whom the provider no longer admits, while removing it may lengthen other sessions.
+    sessionDuration: (before, after, parents) =>
+      amountOf(before) === 0 ? 'unknown' : upperLimit(before, after, parents),
+    forwardTokens: (before, after) => weakerIf(before === false && after !== false),
+    cookieDomain: domainAccess,
+    publicPaths: publicPathsAccess,
     claimHeaders: claimHeadersAccess,
   },
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long'],
-  check: (configured) => {
-    const missing = (['authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint'] as const)
-      .filter((field) => configured.discovery === undefined && configured[field] === undefined)
-      .map((field): [string, string] => [
-        field,
-        `\`${field}\` is missing; set it, or set \`discovery\` for an OpenID Connect provider`,
-      ]);
-    return [...missing, ...checkClaimHeaders(configured.claimHeaders)];
+  events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long', 'logged_in', 'login_failed', 'logged_out'],
+  pools: ({ service, discovery }) => providerPools('service', service, discovery),
+  removedHeaders: userHeadersOf,
+  authentication(fields) {
+    const field = fields.discovery === undefined ? 'authorizationEndpoint' : 'discovery';
+    const host = openProviderOf(fields[field]);
+    return {
+      userHeaders: userHeadersOf(fields),
+      verifiesClaims: true,
+      openProvider: host === null ? undefined : { field, host },
+      onlyHost: fields.cookieDomain === undefined ? URL.parse(fields.redirectURI)?.hostname : undefined,
+      cookieDomain: fields.cookieDomain === undefined ? undefined : domainOf(fields),
+      sessionKey: { fields: { ...keyFieldsOf(fields), cookieName: fields.cookieName }, secret: fields.clientSecret },
+    };
   },
+  summary: ({ publicPaths = [], cookieDomain, service, maxSessionDuration = '0s', forwardTokens, logUser }) => [
+    publicPaths.length > 0 &&
+      `public: ${someOf(
+        publicPaths.map(({ path, pathPrefix }) => path ?? `${pathPrefix}*`),
+        4,
+      ).join(' ')}`,
+    cookieDomain !== undefined && `one session for ${domainOf({ cookieDomain })}`,
+    service !== undefined && `provider at Service ${service.name}`,
+    durationMs(maxSessionDuration) > 0 && `sessions of at most ${maxSessionDuration}`,
+    forwardTokens === false && 'forwards no tokens',
+    logUser !== undefined && `logs ${logUser}`,
+  ],
+  check: (fields) => [...checkProvider(fields), ...checkSessions(fields), ...checkClaimHeaders(fields.claimHeaders)],
 });
+
+type Finding = [path: string, message: string, code?: 'SuspiciousValue'];
+
+function checkProvider(fields: OidcSpec): Finding[] {
+  if (fields.discovery !== undefined) return [];
+  if (fields.service !== undefined)
+    return [['service', '`service` takes the calls to the origin of `discovery`, which is missing; set `discovery`']];
+  return (['authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint'] as const)
+    .filter((field) => fields[field] === undefined)
+    .map((field) => [field, `\`${field}\` is missing; set it, or set \`discovery\` for an OpenID Connect provider`]);
+}
+
+function checkSessions(fields: OidcSpec): Finding[] {
+  const found: Finding[] = [];
+  const [domain, callbackHost] = [domainOf(fields), URL.parse(fields.redirectURI)?.hostname];
+  if (domain !== '' && callbackHost !== undefined && !isWithin(callbackHost, domain)) {
+    const message = `the host ${callbackHost} of \`redirectURI\` is outside ${domain}, so no login could finish; choose a domain that contains it`;
+    found.push(['cookieDomain', message]);
+  }
+  if (domain !== '' && /^__Host-/i.test(fields.cookieName))
+    found.push([
+      'cookieName',
+      'browsers refuse a cookie for a domain if its name begins with `__Host-`; use `__Secure-`',
+    ]);
+  if (durationMs(fields.sessionDuration) > 0) {
+    const message = `a user whom the provider has disabled stays logged in for up to ${fields.sessionDuration}; to shorten logins, replace \`sessionDuration\` with \`maxSessionDuration\``;
+    found.push(['sessionDuration', message, 'SuspiciousValue']);
+  }
+  return found;
+}
+
+function userHeadersOf({ claimHeaders = {} }: OidcSpec): string[] {
+  return [...Object.keys(claimHeaders), ...tokenHeaders];
+}
+
+/** Changing any other field ends all sessions. The secret enters the cookie key separately, by its value. */
+const fieldsOutsideKey: ReadonlySet<string> = new Set<keyof OidcSpec>([
+  'claimHeaders',
+  'clientAuthMethod',
+  'clientSecret',
+  'cookieName',
+  'forwardTokens',
+  'logoutPath',
+  'logUser',
+  'maxSessionDuration',
+  'postLogoutRedirectURI',
+  'publicPaths',
+  'service',
+  'sessionDuration',
+  'skipUserInfo',
+]);
+
+/** The fields that enter the key of the cookies. */
+export function keyFieldsOf(fields: OidcSpec): Readonly<Record<string, unknown>> {
+  const normal = fields.cookieDomain === undefined ? fields : { ...fields, cookieDomain: domainOf(fields) };
+  return Object.fromEntries(Object.entries(normal).filter(([field]) => !fieldsOutsideKey.has(field)));
+}
+
+/** `cookieDomain` as browsers compare it, or ``. Other products write it with a leading dot. */
+export function domainOf({ cookieDomain = '' }: { readonly cookieDomain?: string | undefined }): string {
+  return hostName(cookieDomain.replace(/^\./, ''));
+}
+
+export function isWithin(host: string, domain: string): boolean {
+  return host === domain || host.endsWith(`.${domain}`);
+}

@@ -2,13 +2,14 @@
 // derived from the client secret, so that all proxies share it, and from the filter's identity and whom it trusts.
 // Another filter's cookies are therefore unreadable, whatever its secret.
 
-import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes } from 'node:crypto';
+import { createCipheriv, createDecipheriv, createHmac, hash, hkdfSync, randomBytes } from 'node:crypto';
 
 const ivLength = 12;
 const tagLength = 16;
 
 export class CookieSeal {
   private readonly key: Buffer;
+  private readonly derivationKey: Buffer;
   /** Differs between filters, so that two of them on one host do not overwrite each other's cookies. */
   readonly mark: string;
 
@@ -20,7 +21,13 @@ export class CookieSeal {
       return Buffer.from(hkdfSync('sha256', secret, '', info.length > 1024 ? hash('sha256', info) : info, length));
     };
     this.key = derive('cookie key', 32);
+    this.derivationKey = derive('derivation key', 32);
     this.mark = derive('cookie name', 4).toString('hex');
+  }
+
+  /** 43 characters that only this filter can compute from `text`. */
+  derive(purpose: string, text: string): string {
+    return createHmac('sha256', this.derivationKey).update(`${purpose} ${text}`).digest('base64url');
   }
 
   /** The result only contains characters that are valid in cookies. */

@@ -9,10 +9,26 @@ export interface Session {
   readonly idToken: string;
   /** JSON in base64. */
   readonly userInfo: string;
+  /** The names of the claims of `idToken` that UserInfo has given too. Proxies before 0.8 do not write this field. */
+  readonly sharedClaims?: readonly string[] | undefined;
+  /** When the user logged in. Use loginTimeOf(), because proxies before 0.8 do not write this field either. */
+  readonly loginAt?: number;
   /** When the session expires unless it is refreshed, in milliseconds since 1970. */
   readonly until: number;
   /** The tokens are refreshed by the first request between `at` and `until`. */
   readonly refresh?: { readonly token: string; readonly at: number; readonly until: number };
+}
+
+/** Refreshing early keeps a token from expiring on its way to the server. */
+export const refreshAheadMs = 30_000;
+
+/** When the session is no longer valid, and can no longer be refreshed. */
+export function endOf({ until, refresh }: Session): number {
+  return Math.max(until, refresh?.until ?? 0);
+}
+
+export function isDue({ refresh }: Session): boolean {
+  return refresh !== undefined && Date.now() >= refresh.at;
 }
 
 /** The parts of a JSON Web Token with its payload decoded, or any other token as it is. */

@@ -91,6 +91,7 @@ export const requestAdaptorSchema = defineFilterSchema({
   results: ['decompressFailed', 'compressFailed', 'signFailed', 'buildErr'],
   role: 'adaptor',
   changesPath: ({ method, path, template }) => Boolean(method) || path !== undefined || Boolean(template),
+  removedHeaders: ({ header }) => [...(header?.del ?? []), ...Object.keys(header?.set ?? {})],
   access: {
     ...harmless('method', 'host', 'path', 'body', 'compress', 'decompress'),
     ...each(noDirection, 'sign', 'template', 'leftDelim', 'rightDelim'),

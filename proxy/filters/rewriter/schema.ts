@@ -173,12 +173,31 @@ export const rewriterSchema = defineFilterSchema({
       return test?.equals?.includes('$') === true ? {} : { exact: test?.equals, regex: test?.matches };
     });
   },
+  removedHeaders: ({ steps }, result) => headersEditedBefore(result, steps),
   join: (specs) => ({ steps: specs.flatMap(({ steps }) => steps) }),
   access: { steps: stepsDirection },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
 });
+
+/** The request headers that are set or removed on every way through the steps that ends with this result. */
+function headersEditedBefore(wanted: string, steps: readonly Step[]): string[] {
+  const ways: string[][] = [];
+  let always: string[] = [];
+  for (const { when = [], do: actions } of steps) {
+    const end = actions.findIndex(({ result, respond }) => (result ?? respond) !== undefined);
+    const edited = [
+      ...always,
+      ...actions.slice(0, end === -1 ? undefined : end).flatMap((one) => one.requestHeader?.name ?? []),
+    ];
+    if (end !== -1 && (actions[end]?.result ?? 'responded') === wanted) ways.push(edited);
+    if (when.length === 0) always = edited;
+  }
+  if (wanted === '') ways.push(always);
+  // A result that no step gives is never reached, so no header survives it.
+  return ways[0]?.filter((name) => ways.every((way) => way.includes(name))) ?? ['*'];
+}
 
 function refuses(one: z.infer<typeof step>): boolean {
   return one.do.some(({ respond }) => respond?.status === 401 || respond?.status === 403);

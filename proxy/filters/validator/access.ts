@@ -8,6 +8,7 @@ import {
   group,
   harmless,
   noDirection,
+  type Pairing,
   trustedUrl,
   upperLimit,
   weakerIfAdded,
@@ -16,17 +17,34 @@ import {
   weakerIfSet,
   weakerIfUnset,
 } from '#proxy/common/contract/access.ts';
+import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { claimHeadersAccess } from '#proxy/toolkit/credentials/claim-headers-schema.ts';
 import { tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 
 /** A value is accepted if it is in `values` or matches `regexp`, so adding a `regexp` accepts more. */
 const accepted = (values: AccessRule) => group(weakerIfUnset, { values, regexp: weakerIfSet });
 
-const token = {
-  ...each(noDirection, 'secret', 'publicKey', 'jwks', 'cookieName'),
+const issuer = {
+  ...each(noDirection, 'secret', 'publicKey', 'jwks', 'service'),
   ...each(weakerIfUnset, 'algorithm', 'issuer'),
   jwksUrl: trustedUrl,
   audiences: emptyAllowsAll(weakerIfAdded),
+};
+
+/** Entries are compared by their issuers, each with the audiences that apply to it. */
+const pairIssuers: Pairing = ([before, after]) => {
+  const entriesOf = (parent: Mapping): Mapping[] =>
+    mappingsIn(parent['issuers'] ?? [parent]).map((entry) => ({ audiences: parent['audiences'], ...entry }));
+  const old = entriesOf(before);
+  return mappingsIn(after['issuers']).length === 0
+    ? []
+    : entriesOf(after).map((entry) => [old.find((one) => one['issuer'] === entry['issuer']), entry]);
+};
+
+const token = {
+  ...issuer,
+  cookieName: noDirection,
+  issuers: group(weakerIfSet, issuer, pairIssuers),
   claims: accepted(weakerIfAdded),
   scopes: weakerIfRemoved,
   clockTolerance: weakerIfHigher,
@@ -45,6 +63,8 @@ export const validatorAccess = {
   resourceMetadata: { ...each(noDirection, 'resource', 'authorizationServers'), ...harmless('scopes') },
   headers: accepted(credentials),
   claimHeaders: claimHeadersAccess,
+  ...harmless('logUser'),
+  claims: accepted(weakerIfAdded),
   jwt: group(weakerIfUnset, token),
   signature: group(weakerIfUnset, {
     ...each(noDirection, 'accessKeyId', 'accessKeySecret', 'headerHoisting', 'literal'),

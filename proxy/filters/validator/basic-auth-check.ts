@@ -17,13 +17,15 @@ const maxBytes = 1024;
 
 export class BasicAuthCheck implements Check {
   private readonly source: PasswordSource;
+  private readonly logsUser: boolean;
   private readonly missing: Refusal;
   private readonly wrong: Refusal;
   private readonly busy: Refusal;
   private readonly verdicts = new Verdicts<PasswordVerdict>();
   private readonly salt = randomBytes(16).toString('latin1');
 
-  constructor(spec: BasicAuthSpec, scope: FilterScope) {
+  constructor(spec: BasicAuthSpec, scope: FilterScope, logsUser: boolean) {
+    this.logsUser = logsUser;
     this.source = passwordSource(spec, scope);
     const { realm } = spec;
     const challenge = realm === '' ? null : (['WWW-Authenticate', `Basic realm="${realm}", charset="UTF-8"`] as const);
@@ -41,12 +43,12 @@ export class BasicAuthCheck implements Check {
     if (colon === -1 || bytes.length > maxBytes || !isUtf8(bytes)) return this.wrong;
     const user = bytes.toString('utf8', 0, colon);
     const checked = this.source(user, bytes.toString('utf8', colon + 1));
-    if (typeof checked === 'boolean') return checked ? this.admit(request, user) : this.wrong;
+    if (typeof checked === 'boolean') return checked ? this.admit(ctx, request, user) : this.wrong;
     const decide = (verdict: PasswordVerdict | null): Refusal | null => {
       if (verdict === null) return this.busy;
       const { isGood, name = user } = verdict;
       // A colon would end the name in Authorization.
-      const refusal = isGood && !name.includes(':') ? this.admit(request, name) : this.wrong;
+      const refusal = isGood && !name.includes(':') ? this.admit(ctx, request, name) : this.wrong;
       if (refusal !== null || name === user) return refusal;
       // Templates, limits and servers also read the name from this header.
       const renamed = Buffer.concat([Buffer.from(name), bytes.subarray(colon)]);
@@ -59,12 +61,13 @@ export class BasicAuthCheck implements Check {
     return known === undefined ? this.verdicts.find(digest, checked).then(decide) : decide(known);
   }
 
-  private admit(request: PipelineRequest, user: string): Refusal | null {
+  private admit(ctx: RequestContext, request: PipelineRequest, user: string): Refusal | null {
     const name = headerValueOf(user);
     if (name === null) return this.wrong;
     request.headers.set('X-AUTH-USER', name);
     dropOtherSpellings(request.headers, 'x-auth-user');
     request.verifiedUser = user;
+    if (this.logsUser) ctx.login.loggedUser = user;
     return null;
   }
 }

@@ -6,6 +6,7 @@ import { keepHeader } from '#proxy/protocols/exchange/copies.ts';
 import { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { credentialText } from '#proxy/toolkit/credentials/credential-text.ts';
 import { BasicAuthCheck } from './basic-auth-check.ts';
+import { ClaimsCheck } from './claims-check.ts';
 import { IntrospectionCheck } from './introspection-check.ts';
 import { type Check, Refusal } from './refusals.ts';
 import { ResourceMetadata } from './resource-metadata.ts';
@@ -20,7 +21,7 @@ type Result = ResultOf<typeof validatorSchema>;
 export const validator = defineFilter({
   schema: validatorSchema,
   create(spec, scope) {
-    const claimHeaders = new ClaimHeaders(spec.claimHeaders);
+    const claimHeaders = new ClaimHeaders(spec.claimHeaders, spec.logUser);
     const checks = checksOf(spec, scope, claimHeaders);
     const metadata = spec.resourceMetadata && new ResourceMetadata(spec.resourceMetadata);
     const nothing = new Refusal(scope, 401, 'there is no request to check in this namespace');
@@ -59,7 +60,7 @@ export const validator = defineFilter({
 });
 
 function checksOf(spec: ValidatorSpec, scope: FilterScope, claimHeaders: ClaimHeaders): Check[] {
-  const { headers, jwt, signature, oauth2, basicAuth } = spec;
+  const { headers, jwt, signature, oauth2, basicAuth, claims } = spec;
   const checks: Check[] = [];
   if (headers !== undefined) checks.push(new HeaderCheck(headers, scope));
   if (jwt !== undefined) checks.push(new JwtCheck(jwt, scope, claimHeaders));
@@ -67,7 +68,8 @@ function checksOf(spec: ValidatorSpec, scope: FilterScope, claimHeaders: ClaimHe
   if (oauth2?.tokenIntrospect !== undefined)
     checks.push(new IntrospectionCheck(oauth2.tokenIntrospect, scope, claimHeaders));
   if (oauth2?.jwt !== undefined) checks.push(new AccessTokenCheck(oauth2.jwt, scope, claimHeaders));
-  if (basicAuth !== undefined) checks.push(new BasicAuthCheck(basicAuth, scope));
+  if (basicAuth !== undefined) checks.push(new BasicAuthCheck(basicAuth, scope, spec.logUser !== undefined));
+  if (claims !== undefined) checks.push(new ClaimsCheck(claims, scope, claimHeaders));
   // Fail closed: whatever the spec says, a filter without checks must not admit requests.
   if (checks.length === 0) throw new Error('nothing is required');
   return checks;

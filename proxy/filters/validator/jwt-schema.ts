@@ -6,6 +6,8 @@ import { list, map, requiredText, text } from '#proxy/common/primitives/schema/f
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { isSymmetric, jwtAlgorithms } from '#proxy/toolkit/credentials/jwt/algorithms.ts';
 import { JwtKeyError, keysOfSet, publicKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
+import { sharedKeysOf } from '#proxy/toolkit/credentials/open-providers.ts';
+import { providerServiceField } from '#proxy/toolkit/credentials/provider-service-schema.ts';
 import { serverUrl } from '#proxy/toolkit/fields/url-text.ts';
 import { pemOf } from './key-text.ts';
 import { valuesSchema } from './values-schema.ts';
@@ -31,10 +33,6 @@ const keyFields = {
       })
       .meta({ secret: true }),
   ).optional(),
-};
-
-export const jwtSchema = z.strictObject({
-  ...keyFields,
   publicKey: sourced(text('Public key or certificate for the other algorithms, as PEM or hex-encoded PEM.', 65_536), {
     secrets: true,
   }).optional(),
@@ -42,20 +40,42 @@ export const jwtSchema = z.strictObject({
   jwksUrl: serverUrl(
     'URL of the JSON Web Key Set of the issuer. It is fetched at the start, every 5 minutes, and when a token has an unknown key.',
   ).optional(),
+  service: providerServiceField('Kubernetes Service that gets the calls to `jwksUrl`, with the public `Host`.'),
+};
+
+export const maxIssuers = 16;
+const audience = requiredText('Audience.', 2048);
+
+const issuerSchema = z.strictObject({
+  issuer: requiredText('The claim `iss` of the tokens that these keys verify.', 2048),
+  ...keyFields,
+  audiences: list(audience, 64, 'Accepted audiences of this issuer. Default: the `audiences` beside `issuers`.')
+    .min(1)
+    .optional(),
+});
+
+/** Conditions on claims, by the name of the claim. */
+export const claimsField = (description: string) =>
+  map(valuesSchema, 64, `${description} Use dots for nested claims, as in \`realm_access.roles\`.`);
+
+export const jwtSchema = z.strictObject({
+  ...keyFields,
   cookieName: text(
     'Cookie that contains the token. If a request does not have it, the token is read from `Authorization`.',
   )
     .optional()
     .meta({ restricts: false }),
   issuer: text('Required issuer (claim `iss`).', 2048).optional(),
-  audiences: list(requiredText('Audience.', 2048), 64, 'Accepted audiences (claim `aud`). Empty accepts any.').default(
-    [],
-  ),
-  claims: map(
-    valuesSchema,
-    64,
-    'Conditions on other claims, by name. Use dots for nested claims, as in `realm_access.roles`.',
-  ).default({}),
+  issuers: list(
+    issuerSchema,
+    maxIssuers,
+    'Several issuers, each with its own keys. The claim `iss` of a token selects one.',
+  )
+    .min(1)
+    .optional()
+    .meta({ since: 25, protects: true }),
+  audiences: list(audience, 64, 'Accepted audiences (claim `aud`). Empty accepts any.').default([]),
+  claims: claimsField('Conditions on other claims, by name.').default({}),
   scopes: list(
     requiredText('Scope.', 2048),
     64,
@@ -78,8 +98,52 @@ export const accessTokenSchema = jwtSchema.omit({ cookieName: true });
 
 export type Finding = [path: string, message: string, code?: 'SuspiciousValue'];
 
+/** The settings for the tokens of each issuer, and where they stand. `path` is the place of `spec`. */
+export function issuersOf({ issuers, ...common }: TokenSpec, path: string): { path: string; spec: TokenSpec }[] {
+  if (issuers === undefined) return [{ path, spec: common }];
+  return issuers.map(({ audiences = common.audiences, algorithm = common.algorithm, ...entry }, index) => ({
+    path: `${path}.issuers[${index}]`,
+    spec: { ...common, ...entry, audiences, algorithm },
+  }));
+}
+
+export function hasSeveralIssuers({ issuers = [] }: TokenSpec): boolean {
+  return issuers.length > 1;
+}
+
 /** Checks the rules that the field types cannot express. */
 export function checkJwt(spec: TokenSpec, path: string): Finding[] {
+  const names = spec.issuers?.map(({ issuer }) => issuer) ?? [];
+  const beside = (['secret', 'publicKey', 'jwks', 'jwksUrl', 'service', 'issuer'] as const).find(
+    (field) => spec[field],
+  );
+  if (names.length > 0 && beside !== undefined)
+    return [
+      [`${path}.${beside}`, `\`${beside}\` and \`issuers\` exclude each other; move it into an entry of \`issuers\``],
+    ];
+  const repeated = names.findIndex((name, index) => names.indexOf(name) < index);
+  if (repeated !== -1) {
+    const message = `${JSON.stringify(names[repeated])} is listed twice; put all keys of an issuer into one entry`;
+    return [[`${path}.issuers[${repeated}].issuer`, message]];
+  }
+  const ofIssuers = issuersOf(spec, path).flatMap((one) => [
+    ...checkKeys(one.spec, one.path),
+    ...checkAudiences(one.spec, one.path),
+  ]);
+  const joined = spec.scopes?.find((scope) => scope.includes(' '));
+  if (joined === undefined) return ofIssuers;
+  const message = `${JSON.stringify(joined)} is not one scope, so tokens are refused; list each scope separately`;
+  return [...ofIssuers, [`${path}.scopes`, message, 'SuspiciousValue']];
+}
+
+function checkAudiences({ jwksUrl, issuer, audiences, claims }: TokenSpec, path: string): Finding[] {
+  const host = sharedKeysOf(jwksUrl) ?? sharedKeysOf(issuer);
+  if (host === null || audiences.length > 0 || 'aud' in claims) return [];
+  const message = `the keys of ${host} also sign tokens for other people's applications, and those pass too; set \`audiences\` to the ID of your application`;
+  return [[path, message, 'SuspiciousValue']];
+}
+
+function checkKeys(spec: TokenSpec, path: string): Finding[] {
   const { algorithm, secret = '', publicKey = '', jwks = '', jwksUrl = '' } = spec;
   const configured = Object.entries({ secret, publicKey, jwks, jwksUrl }).flatMap(([name, value]) =>
     value === '' ? [] : [name],
@@ -90,6 +154,8 @@ export function checkJwt(spec: TokenSpec, path: string): Finding[] {
     return [[path, `${others} exclude each other; keep the one that checks the tokens`]];
   }
   if (key === '') return [[path, 'there is no key; set one of `secret`, `publicKey`, `jwks` and `jwksUrl`']];
+  if (spec.service !== undefined && key !== 'jwksUrl')
+    return [[`${path}.service`, '`service` takes the calls to `jwksUrl`, which is missing; set `jwksUrl`']];
   if (!key.startsWith('jwks') && algorithm === undefined) {
     return [[path, `\`algorithm\` is missing; state the one that tokens are signed with, such as \`${usual[key]}\``]];
   }
@@ -102,11 +168,7 @@ export function checkJwt(spec: TokenSpec, path: string): Finding[] {
     return [[`${path}.secret`, message, 'SuspiciousValue']];
   }
   const fault = keyFault(spec);
-  if (fault !== null) return [[`${path}.${key}`, `\`${key}\` ${fault}`]];
-  const joined = spec.scopes?.find((scope) => scope.includes(' '));
-  if (joined === undefined) return [];
-  const message = `${JSON.stringify(joined)} is not one scope, so tokens are refused; list each scope separately`;
-  return [[`${path}.scopes`, message, 'SuspiciousValue']];
+  return fault === null ? [] : [[`${path}.${key}`, `\`${key}\` ${fault}`]];
 }
 
 const usual: Readonly<Record<string, string>> = { secret: 'HS256', publicKey: 'RS256' };

@@ -3,6 +3,7 @@
 import { gunzipSync } from 'node:zlib';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type JwtKeys, JwtKeyError, keysOfSet, publicKeys, secretKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
+import { providerCalls } from '#proxy/toolkit/credentials/provider-service.ts';
 import { isGzip } from '#proxy/common/primitives/content-codings.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -37,13 +38,16 @@ function perAlgorithm(read: (text: string, algorithm: Algorithm) => JwtKeys): (t
 const refreshMs = 300_000;
 const maxSetBytes = 1024 * 1024;
 
-/** Throws if the keys in the spec cannot be used. */
-export function keySource(spec: TokenSpec, scope: FilterScope): KeySource {
+/** `path` is the place of `spec` in the filter. Throws if the keys in the spec cannot be used. */
+export function keySource(spec: TokenSpec, scope: FilterScope, path: string): KeySource {
   const { algorithm, jwksUrl: url = '' } = spec;
   if (url === '') return { value: keysOf(spec, scope) };
+  const calls = providerCalls(scope, `${path}.service`, url);
+  // Two entries of `issuers` may have the same URL, and each needs a fetch of its own.
+  const entry = path.endsWith(']') ? spec.issuer : undefined;
   return scope.background(
-    algorithm === undefined ? url : `${url} ${algorithm}`,
-    async (signal) => readSet(await scope.outbound.read(url, signal), algorithm),
+    [url, algorithm, entry].filter(Boolean).join(' '),
+    async (signal) => readSet(await calls.read(url, signal), algorithm),
     refreshMs,
   );
 }

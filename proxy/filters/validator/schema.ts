@@ -3,12 +3,22 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { map } from '#proxy/common/primitives/schema/fields.ts';
-import { checkClaimHeaders, claimHeadersField } from '#proxy/toolkit/credentials/claim-headers-schema.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
+import { checkClaimHeaders, claimHeadersField, logUserField } from '#proxy/toolkit/credentials/claim-headers-schema.ts';
+import { providerPools } from '#proxy/toolkit/credentials/provider-service-schema.ts';
 import { signerSchema } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { checkOneLine } from '#proxy/toolkit/fields/header-schema.ts';
 import { validatorAccess } from './access.ts';
 import { basicAuthSchema, checkBasicAuth, defaultRealm, withDefaultUsers } from './basic-auth-schema.ts';
-import { checkJwt, jwtSchema } from './jwt-schema.ts';
+import {
+  checkJwt,
+  claimsField,
+  type Finding,
+  hasSeveralIssuers,
+  issuersOf,
+  jwtSchema,
+  type TokenSpec,
+} from './jwt-schema.ts';
 import { checkOAuth2, defaultCacheDuration, oauth2Schema } from './oauth2-schema.ts';
 import { resourceMetadataSchema } from './resource-metadata-schema.ts';
 import { checkUserData, checkUserFile } from './user-lists.ts';
@@ -28,8 +38,14 @@ const spec = z.strictObject({
   basicAuth: basicAuthSchema
     .meta({ description: 'Requires a user name and password.', protects: true, restricts: true })
     .optional(),
+  claims: claimsField(
+    'Conditions on the claims that an earlier filter has verified, by name. It excludes the other checks.',
+  )
+    .optional()
+    .meta({ since: 25, protects: true, restricts: true }),
   resourceMetadata: resourceMetadataSchema.optional().meta({ since: 20 }),
   claimHeaders: claimHeadersField,
+  logUser: logUserField,
 });
 
 export const validatorSchema = defineFilterSchema({
@@ -53,10 +69,46 @@ export const validatorSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  check: ({ headers, jwt, signature, oauth2, basicAuth, resourceMetadata, claimHeaders }) => {
-    if ([headers, jwt, signature, oauth2, basicAuth].every((part) => part === undefined)) {
-      return [['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2` and `basicAuth`']];
-    }
+  pools: (fields) =>
+    issuersIn(fields).flatMap(({ path, spec: one }) => providerPools(`${path}.service`, one.service, one.jwksUrl)),
+  removedHeaders: ({ claimHeaders = {} }) => Object.keys(claimHeaders),
+  authentication: (fields) => ({
+    userHeaders: [
+      ...Object.keys(fields.claimHeaders ?? {}),
+      ...(fields.oauth2 === undefined ? [] : ['X-Authenticated-Userid', 'X-Authenticated-Scope']),
+      ...(fields.basicAuth === undefined ? [] : ['X-AUTH-USER']),
+    ],
+    verifiesClaims: (fields.jwt ?? fields.oauth2) !== undefined,
+    hasSeveralIssuers: tokenSpecsIn(fields).some(([, token]) => hasSeveralIssuers(token)),
+    judgedClaims: Object.keys(fields.claims ?? {}),
+  }),
+  summary(fields) {
+    const { claims, logUser } = fields;
+    const issuers = tokenSpecsIn(fields).flatMap(([, token]) => token.issuers?.map(({ issuer }) => issuer) ?? []);
+    const services = issuersIn(fields).flatMap(({ spec: one }) => one.service?.name ?? []);
+    return [
+      claims !== undefined && `claims: ${someOf(Object.keys(claims), 4).join(' ')}`,
+      issuers.length > 0 && `issuers: ${someOf(issuers, 4).join(' ')}`,
+      services.length > 0 && `keys at Service ${someOf(services, 4).join(' ')}`,
+      logUser !== undefined && `logs ${logUser}`,
+    ];
+  },
+  check(fields) {
+    const { headers, jwt, signature, oauth2, basicAuth, claims, resourceMetadata, claimHeaders, logUser } = fields;
+    const hasOtherChecks = [headers, jwt, signature, oauth2, basicAuth].some((part) => part !== undefined);
+    if (claims === undefined && !hasOtherChecks)
+      return [
+        ['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2`, `basicAuth` and `claims`'],
+      ];
+    // An older operator ignores `claims`. Without another check it then refuses the filter, instead of admitting everybody.
+    if (claims !== undefined && hasOtherChecks)
+      return [
+        ['claims', '`claims` must be the only check of its filter; move it to a second Validator, or into `jwt`'],
+      ];
+    if (claims !== undefined && Object.keys(claims).length === 0)
+      return [['claims', '`claims` is empty; name a claim, as in `groups: { values: [admins] }`']];
+    if (logUser !== undefined && (jwt ?? oauth2 ?? basicAuth ?? claims) === undefined)
+      return [['logUser', 'no check names a user; set `jwt`, `oauth2` or `basicAuth`']];
     if (resourceMetadata !== undefined && (jwt ?? oauth2) === undefined)
       return [['resourceMetadata', 'no token is checked; set `jwt` or `oauth2`']];
     if (claimHeaders !== undefined && (jwt ?? oauth2) === undefined)
@@ -75,6 +127,7 @@ export const validatorSchema = defineFilterSchema({
       ...(oauth2 === undefined ? [] : checkOAuth2(oauth2)),
       ...(basicAuth === undefined ? [] : checkBasicAuth(basicAuth)),
       ...checkClaimHeaders(claimHeaders),
+      ...checkSubjects(fields),
     ];
   },
   checkValue: (_, field, base64) => {
@@ -103,3 +156,30 @@ export const validatorSchema = defineFilterSchema({
 });
 
 export type ValidatorSpec = z.infer<typeof spec>;
+
+function tokenSpecsIn({ jwt, oauth2 }: ValidatorSpec): [path: string, token: TokenSpec][] {
+  return Object.entries({ jwt, 'oauth2.jwt': oauth2?.jwt }).flatMap(([path, token]): [string, TokenSpec][] =>
+    token ? [[path, token]] : [],
+  );
+}
+
+function issuersIn(fields: ValidatorSpec): ReturnType<typeof issuersOf> {
+  return tokenSpecsIn(fields).flatMap(([path, token]) => issuersOf(token, path));
+}
+
+/** A subject is only unique for its issuer (RFC 7519 4.1.2). */
+function checkSubjects(fields: ValidatorSpec): Finding[] {
+  const sent = Object.values(fields.claimHeaders ?? {});
+  const problem = 'two issuers may give the same subject to different users';
+  return tokenSpecsIn(fields).flatMap(([path, token]) => {
+    const found: Finding[] = [];
+    if (!hasSeveralIssuers(token)) return found;
+    if ((path === 'oauth2.jwt' || sent.includes('sub')) && !sent.includes('iss')) {
+      const message = `${problem}, and servers only get the subject; add a header such as \`X-Issuer: iss\` to \`claimHeaders\``;
+      found.push([`${path}.issuers`, message, 'SuspiciousValue']);
+    }
+    if ('sub' in token.claims && !('iss' in token.claims))
+      found.push([`${path}.claims.sub`, `${problem}; add a condition on \`iss\``, 'SuspiciousValue']);
+    return found;
+  });
+}

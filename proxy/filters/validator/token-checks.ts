@@ -7,10 +7,10 @@ import { dropOtherSpellings, keepCookie } from '#proxy/protocols/exchange/copies
 import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { encodedPayload } from '#proxy/toolkit/credentials/jwt/claims.ts';
 import { credentialsOf, headerValueOf } from './credentials.ts';
-import type { JwtSpec, TokenSpec } from './jwt-schema.ts';
+import { hasSeveralIssuers, type JwtSpec, type TokenSpec } from './jwt-schema.ts';
 import type { OAuth2Spec } from './oauth2-schema.ts';
 import { type Check, insufficientScope, type Refusal, tokenRefusal, unavailable } from './refusals.ts';
-import { scopeClaims, type TokenFault, tokenFaults, TokenRules, type ValidToken } from './token-rules.ts';
+import { scopeClaims, type TokenFault, tokenFaults, tokenValidator, type ValidToken } from './token-rules.ts';
 
 interface Subject {
   readonly ctx: RequestContext;
@@ -20,13 +20,18 @@ interface Subject {
 /** Verifies tokens and maps each failure to a refusal. */
 class Tokens {
   readonly missing: Refusal;
-  private readonly rules: TokenRules;
+  private readonly validate: ReturnType<typeof tokenValidator>;
+  /** Only set if the filter has several issuers. */
+  private readonly ambiguousName: Refusal | null;
   private readonly scope: FilterScope;
   private readonly claimHeaders: ClaimHeaders;
   private readonly refusals = new Map<TokenFault, Refusal>();
 
-  constructor(spec: TokenSpec, scope: FilterScope, claimHeaders: ClaimHeaders) {
-    this.rules = new TokenRules(spec, scope);
+  constructor(spec: TokenSpec, scope: FilterScope, claimHeaders: ClaimHeaders, path: string) {
+    this.validate = tokenValidator(spec, scope, path);
+    this.ambiguousName = hasSeveralIssuers(spec)
+      ? tokenRefusal(scope, '`usernameClaim` cannot name a user, because the filter accepts several issuers')
+      : null;
     this.missing = tokenRefusal(scope, 'the request has no token', false);
     this.scope = scope;
     this.claimHeaders = claimHeaders;
@@ -43,12 +48,14 @@ class Tokens {
     if (token === null || token === '') return this.missing;
     const verdict = (checked: ValidToken | TokenFault): Refusal | null => {
       if (typeof checked === 'string') return this.refusalOf(checked);
+      if (this.ambiguousName !== null && ctx.packet?.isNamedByClaim === true) return this.ambiguousName;
       request.verifiedToken = token;
+      request.hasSeveralIssuers = this.ambiguousName !== null;
       const refusal = accept(checked);
       if (refusal === null) this.claimHeaders.accept(ctx, request, new Claims(encodedPayload(token)));
       return refusal;
     };
-    const checked = this.rules.validateToken(token);
+    const checked = this.validate(token);
     return checked instanceof Promise ? checked.then(verdict) : verdict(checked);
   }
 
@@ -68,7 +75,7 @@ export class JwtCheck implements Check {
   private readonly cookie: string;
 
   constructor(spec: JwtSpec, scope: FilterScope, claimHeaders: ClaimHeaders) {
-    this.tokens = new Tokens(spec, scope, claimHeaders);
+    this.tokens = new Tokens(spec, scope, claimHeaders, 'jwt');
     this.cookie = spec.cookieName ?? '';
   }
 
@@ -111,7 +118,7 @@ export class AccessTokenCheck implements Check {
   private readonly tokens: Tokens;
 
   constructor(spec: NonNullable<OAuth2Spec['jwt']>, scope: FilterScope, claimHeaders: ClaimHeaders) {
-    this.tokens = new Tokens(spec, scope, claimHeaders);
+    this.tokens = new Tokens(spec, scope, claimHeaders, 'oauth2.jwt');
   }
 
   check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null> {

@@ -6,8 +6,14 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
 import { claimsOfVerified, claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
 import type { JwtKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
-import { checkToken, isFault, type JwtClaims, jwtFaults } from '#proxy/toolkit/credentials/jwt/token.ts';
-import type { TokenSpec } from './jwt-schema.ts';
+import {
+  checkToken,
+  isFault,
+  type JwtClaims,
+  jwtFaults,
+  unverifiedClaimsOf,
+} from '#proxy/toolkit/credentials/jwt/token.ts';
+import { issuersOf, type TokenSpec } from './jwt-schema.ts';
 import { type KeySource, keySource } from './key-source.ts';
 import { compileValues, type ValueTest } from './values.ts';
 
@@ -37,7 +43,25 @@ const mayBeNewer: ReadonlySet<TokenFault> = new Set(['algorithm', 'key', 'signat
 /** Cache size in characters: about two thousand tokens. */
 const remembered = 2 * 1024 * 1024;
 
-export class TokenRules {
+type Checked = ValidToken | TokenFault | Promise<ValidToken | TokenFault>;
+
+/** `path` is the place of `spec` in the filter. The result only returns a promise while an issuer's keys are being fetched. */
+export function tokenValidator(spec: TokenSpec, scope: FilterScope, path: string): (token: string) => Checked {
+  if (spec.issuers === undefined) {
+    const rules = new TokenRules(spec, scope, path);
+    return (token) => rules.validateToken(token);
+  }
+  const byIssuer = new Map<unknown, TokenRules>(
+    issuersOf(spec, path).map((one) => [one.spec.issuer, new TokenRules(one.spec, scope, one.path)]),
+  );
+  return (token) => {
+    // The unverified claim only selects the keys. The selected rules check it again after the signature.
+    const claims = unverifiedClaimsOf(token);
+    return claims === null ? 'malformed' : (byIssuer.get(claims['iss'])?.validateToken(token) ?? 'issuer');
+  };
+}
+
+class TokenRules {
   private readonly source: KeySource;
   private keys: JwtKeys | null = null;
   private readonly seen = new RecentTexts<ValidToken>(remembered);
@@ -47,8 +71,8 @@ export class TokenRules {
   private readonly scopes: readonly string[];
   private readonly tolerance: number;
 
-  constructor(spec: TokenSpec, scope: FilterScope) {
-    this.source = keySource(spec, scope);
+  constructor(spec: TokenSpec, scope: FilterScope, path: string) {
+    this.source = keySource(spec, scope, path);
     this.issuer = spec.issuer ?? '';
     this.audiences = spec.audiences;
     this.claims = Object.entries(spec.claims).map(([name, values]) => [name, compileValues(values)]);
@@ -56,8 +80,7 @@ export class TokenRules {
     this.tolerance = durationMs(spec.clockTolerance) / 1000;
   }
 
-  /** Only returns a promise while the issuer's keys are being fetched. */
-  validateToken(token: string): ValidToken | TokenFault | Promise<ValidToken | TokenFault> {
+  validateToken(token: string): Checked {
     const checked = this.validateNow(token);
     if (this.source.renew === undefined || typeof checked !== 'string' || !mayBeNewer.has(checked)) return checked;
     return this.source.renew().then(() => this.validateNow(token));

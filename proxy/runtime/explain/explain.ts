@@ -12,6 +12,7 @@ import {
 } from '#proxy/common/contract/reports/explanation.ts';
 import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import { allNodes, type NodeContent, requestLine } from '#proxy/common/contract/units/flow.ts';
+import { summaryPhrases } from '#proxy/common/contract/filter-schema.ts';
 import type { EndpointsContent, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
@@ -271,7 +272,7 @@ function stepsOf(pipeline: PipelineContent | null): string[] {
 function filterTitle({ name, kind, spec }: PipelineContent['filters'][number]): string {
   const schema = filterSchemas.get(kind);
   const onlyLogs = schema?.role === 'guard' && schema.refusals?.(spec).length === 0;
-  return `${name} (${kind}${onlyLogs ? ', only logs' : ''})`;
+  return `${name} (${[kind, ...(onlyLogs ? ['only logs'] : []), ...summaryPhrases(schema, spec)].join(', ')})`;
 }
 
 function stepOf(node: NodeContent, kinds: ReadonlyMap<string, string>): string {

@@ -85,6 +85,7 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     traces: ctx?.traces ?? noTraces,
     tags: ctx?.shared.tags ?? noTags,
     consumer: ctx?.consumerName,
+    user: ctx?.shared.login?.loggedUser,
     operationId: ctx?.operationId,
     operations: ctx?.shared.operations ?? null,
     counted: run.counted,

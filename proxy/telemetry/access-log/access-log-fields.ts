@@ -27,6 +27,7 @@ const texts = {
   duration: fixed('#duration: '),
   space: fixed(' '),
   consumer: fixed('consumer: '),
+  user: fixed('user: '),
   operation: fixed('operation: '),
   colon: fixed(': '),
 };
@@ -120,6 +121,11 @@ export function writeTags(line: LogLine, record: RequestRecord): void {
     separateTags(line, start);
     line.fixed(texts.consumer);
     line.value(record.consumer);
+  }
+  if (record.user) {
+    separateTags(line, start);
+    line.fixed(texts.user);
+    line.short(record.user);
   }
   if (record.operationId) {
     separateTags(line, start);

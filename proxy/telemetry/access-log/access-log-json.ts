@@ -43,6 +43,7 @@ const before = {
   requestId: fixed(',"easegress.request_id":"'),
   firstTrace: fixed(',"easegress.trace":["'),
   consumer: fixed(',"easegress.consumer":"'),
+  user: fixed(',"user.id":"'),
   operationId: fixed(',"easegress.operation_id":"'),
   firstTag: fixed(',"easegress.tags":["'),
   nextText: fixed('","'),
@@ -65,6 +66,7 @@ export function writeJson(line: LogLine, record: RequestRecord, sampleRate: numb
   writeOptional(line, before.spanId, record.spanId);
   writeRoute(line, record);
   writeOptional(line, before.consumer, record.consumer ?? '');
+  writeOptional(line, before.user, record.user ?? '');
   writeOptional(line, before.operationId, record.operationId ?? '');
   writeFlow(line, record);
   writeCalls(line, record);

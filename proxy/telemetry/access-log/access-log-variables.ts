@@ -34,6 +34,7 @@ const pieces: Readonly<Record<PlainVariable, Piece>> = {
   Query: (line, { target }) => line.short(target.slice(queryAt(target) + 1)),
   Proto: (line, record) => writeProtocol(line, record.version),
   UserAgent: (line, record) => line.short(userAgent(record)),
+  User: (line, record) => line.short(record.user ?? ''),
   StatusCode: (line, record) => line.number(record.status),
   Duration: (line, record) => writeSpan(line, record.durationMs),
   DurationMs: (line, record) => writeDuration(line, record.durationMs, 3),

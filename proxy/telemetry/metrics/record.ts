@@ -77,6 +77,8 @@ export interface RequestRecord {
   /** The name of the Consumer, and the ID of the OpenAPI operation. Absent or `` if there is none. */
   consumer?: string | undefined;
   operationId?: string | undefined;
+  /** The verified user, if a filter has `logUser`. It is personal data, so only the access log gets it. */
+  user?: string | undefined;
   operations?: readonly Operation[] | null;
   /** False if a filter has left the request out of the access log. */
   isLogged?: boolean;

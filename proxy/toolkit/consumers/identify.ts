@@ -16,10 +16,12 @@ export function consumerWithKey(directory: ConsumerDirectory, key: string): Cons
 /** Finds the consumer by a token or user that an earlier filter verified. Undefined if nothing has been verified. */
 export function consumerWithIdentity(
   directories: readonly ConsumerDirectory[],
-  { verifiedToken, verifiedUser }: PipelineRequest,
+  { verifiedToken, verifiedUser, hasSeveralIssuers }: PipelineRequest,
   claim: string,
 ): Consumer | ConsumerRefusal | undefined {
   if (verifiedToken === undefined && verifiedUser === undefined) return undefined;
+  // One issuer could otherwise name the consumers of another.
+  if (hasSeveralIssuers === true) return refusals.unlisted;
   const identities =
     verifiedToken === undefined ? [verifiedUser ?? ''] : claimValues(claimsOfVerified(verifiedToken), claim);
   for (const { byIdentity } of directories) {

@@ -1,4 +1,4 @@
-// The field `claimHeaders` of the filters that verify tokens.
+// The fields `claimHeaders` and `logUser` of the filters that verify tokens.
 
 import type { AccessRule } from '#proxy/common/contract/access.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
@@ -14,6 +14,12 @@ export const claimHeadersField = byHeaderName(
 )
   .optional()
   .meta({ since: 23, protects: true });
+
+export const logUserField = requiredText(
+  'Verified claim to write to the access log as the user, such as `email`. A password login logs its user name instead.',
+)
+  .optional()
+  .meta({ since: 25 });
 
 export function checkClaimHeaders(headers: Readonly<Record<string, string>> = {}): [path: string, message: string][] {
   return Object.keys(headers)

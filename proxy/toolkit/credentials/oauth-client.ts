@@ -2,13 +2,12 @@
 // method of sending the secret, and discovery does not reveal which. Unless the spec names the method, both are
 // therefore tried.
 
-import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
 import type { ClientAuthMethod } from './oauth-client-schema.ts';
+import type { ProviderCalls } from './provider-service.ts';
 
-type Outbound = FilterScope['outbound'];
-type Call = Omit<Parameters<Outbound['ask']>[0], 'body'>;
+type Call = Omit<Parameters<ProviderCalls['ask']>[0], 'body'>;
 
 export interface OAuthAnswer {
   readonly status: number;
@@ -30,10 +29,10 @@ const byteOrderMark = /^\uFEFF/;
 
 export class OAuthClient {
   private readonly credentials: Credentials;
-  private readonly outbound: Outbound;
+  private readonly outbound: ProviderCalls;
   private accepted: ClientAuthMethod | null = null;
 
-  constructor(credentials: Credentials, outbound: Outbound) {
+  constructor(credentials: Credentials, outbound: ProviderCalls) {
     this.credentials = credentials;
     this.outbound = outbound;
   }
@@ -69,7 +68,7 @@ export class OAuthClient {
 }
 
 /** Rejects only if there is no response. */
-export async function postForm(outbound: Outbound, call: Call, form: URLSearchParams): Promise<OAuthAnswer> {
+export async function postForm(outbound: ProviderCalls, call: Call, form: URLSearchParams): Promise<OAuthAnswer> {
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded', ...call.headers };
   const { status, body } = await outbound.ask({ ...call, headers, body: form.toString() }).catch((error: unknown) => {
     throw explained(error, call.signal);

@@ -5,6 +5,7 @@ import type { Outbound } from '#proxy/common/process/outbound.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { oidcAdaptor } from '#proxy/filters/oidc-adaptor/filter.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
+import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { FilterBench, type FilterRun } from '../harness/filter-run.ts';
 import type { Answer } from './answers.ts';
@@ -39,8 +40,21 @@ export async function logInAtGateway(
   return cookiesOf(await ask(callback.replace(site, ''), cookiesOf(start)));
 }
 
+/** A data thread without a fleet. */
+class LoginDeps extends TestDeps {
+  readonly thread = new DataThread({
+    now: this.now,
+    timer: this.timer,
+    shared: this.shared,
+    index: 0,
+    count: 1,
+    warn() {},
+    report() {},
+  });
+}
+
 export class LoginBrowser {
-  readonly deps = new TestDeps(oidcAdaptor);
+  readonly deps = new LoginDeps(oidcAdaptor);
   readonly warnings: string[] = [];
   readonly cookies = new Map<string, string>();
   /** Changes each request before the filter gets it. */
@@ -78,6 +92,29 @@ export class LoginBrowser {
     await expect.poll(() => run.end, { interval: 5 }).not.toBeNull();
     if (run.response !== null) this.store(run.response.headers);
     return run;
+  }
+
+  /** The name and value of the first cookie of the session. */
+  get sessionCookie(): [name: string, value: string] {
+    return [...this.cookies].find(([name]) => /-[\da-f]{8}$/.test(name)) ?? ['', ''];
+  }
+
+  /** The events that the filter has counted, in order. */
+  get events(): (string | undefined)[] {
+    return this.deps.counted.map((index) => oidcAdaptor.schema.events?.[index]);
+  }
+
+  /** Builds the filter anew, as after an edit. */
+  async edit(spec: Record<string, unknown>): Promise<void> {
+    await this.bench?.prepare(oidcAdaptor, spec);
+  }
+
+  /** Completes a request that has passed with a cacheable response of a server. */
+  respond({ ctx }: FilterRun): HeaderList {
+    const headers = HeaderList.of(['Cache-Control', 'public, max-age=60']);
+    ctx.runResponseHooks({ status: 200, reason: '', headers, body: null });
+    this.store(headers);
+    return headers;
   }
 
   store(headers: HeaderList): void {

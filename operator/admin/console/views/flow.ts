@@ -1,5 +1,7 @@
 // Turns the flow of a pipeline into steps and links that the page can draw.
 
+import { summaryPhrases } from '#proxy/common/contract/filter-schema.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { statsId } from '#proxy/common/contract/reports/traffic.ts';
 import { nodeIds, shownCondition } from '#proxy/common/contract/units/flow.ts';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
@@ -53,7 +55,8 @@ export function flowOf(
           label,
           kind: filter?.kind ?? '',
           namespace: node.namespace === 'DEFAULT' ? '' : node.namespace,
-          request: requestOf(node),
+          request:
+            requestOf(node) || summaryPhrases(filterSchemas.get(filter?.kind ?? ''), filter?.spec ?? {}).join(', '),
           pools,
           traffic: trafficOf(statsId(name, statsNames.get(node) ?? label)),
         });

@@ -6,6 +6,7 @@ import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts'
 import { allNodes, branchNode, type NodeContent } from '#proxy/common/contract/units/flow.ts';
 import { type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { type Mapping, pick, setMember, textOf } from '#proxy/common/primitives/mapping.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { redact, redactedText } from '#proxy/common/primitives/schema/redact.ts';
@@ -37,6 +38,8 @@ export class Treatment {
   readonly servers: { readonly name: string; readonly filters: readonly RouteFilter[] }[] = [];
   /** The unit names of the pipelines that the requests pass through. */
   readonly pipelines: string[] = [];
+  /** The titles of the route's logins, by a fingerprint of all that their sessions depend on. */
+  readonly logins = new Map<string, string>();
   /** The route admits only listed addresses, or only clients with a certificate. */
   checksClients = false;
   /** A fingerprint of the Consumers and Plans that the filters apply. */
@@ -91,6 +94,7 @@ export class Treatment {
         ?.push({ ...filter, name: each, exposure, paths, pools, directory: this.addDirectory(filter) });
       this.hasClientPath &&= keepsPath(filter);
     }
+    for (const filter of content.filters) if (reached.has(filter.name)) this.addLogin(name, filter);
     const title = Array.from(reached, (each) => filters.get(each)?.schema.kind).join(', ');
     this.append('filters', 'other-filters', {
       identity: [stage, this.share, shapeOf(flow, [...reached]), title],
@@ -99,6 +103,15 @@ export class Treatment {
     for (const node of allNodes(flow)) if (node.request !== undefined) this.addStep(node);
     if (Object.keys(data).length > 0)
       addSettings(this.settings, { kind: 'other-filters', name: this.numbered('data') }, data, redactedText);
+  }
+
+  private addLogin(pipeline: string, { name, kind, spec, values }: PipelineContent['filters'][number]): void {
+    const key = filterSchemas.get(kind)?.authentication?.(spec).sessionKey;
+    if (key === undefined) return;
+    const { fields, secret } = key;
+    const base64 =
+      typeof secret === 'string' ? Buffer.from(secret).toString('base64') : values?.[sourceId(secret.valueFrom)];
+    this.logins.set(shortDigest(canonicalJson([pipeline, name, fields, base64 ?? ''])), `${name} (${kind})`);
   }
 
   /** `accept`, `reuse` and `copyHeaders` bear on access: a step may be a permission check, and a header a credential. */
@@ -240,8 +253,20 @@ export function differencesOf(before: Treatment, after: Treatment): Difference[]
       text,
     })),
     ...(hasSameFilters ? [] : accessDifferences(before.filters, after.filters, hasSameBackend)),
+    ...endedSessions(before, after),
     ...settings,
   ];
+}
+
+/** A login that is removed altogether is reported as a lost protection instead. */
+function endedSessions(before: Treatment, after: Treatment): Difference[] {
+  if ([...after.logins.keys()].every((key) => before.logins.has(key))) return [];
+  return [...before.logins]
+    .filter(([key]) => !after.logins.has(key))
+    .map(([, title]) => ({
+      kind: 'other-filters',
+      text: `all sessions of ${title} end, so its users must log in again`,
+    }));
 }
 
 /**

@@ -10,6 +10,15 @@ export const tenancyDiagnostics = {
     remedy:
       'Use a host of your own. To share the host, create the ReferenceGrant that the message describes in the namespace that has it. An administrator can move it with `easegress hosts assign`.',
   },
+  CookieDomainNotAllowed: {
+    severity: 'error',
+    isTransient: false,
+    title: 'Cookie domain is not allowed',
+    cause:
+      "With `tenancy: strict`, only the operator's namespace may set `cookieDomain`, because the hosts of other namespaces would receive the cookies.",
+    remedy:
+      'Remove the field and make `redirectURI` a path, or ask the administrator for a GlobalFilter with the login. Until then the pipeline answers 503.',
+  },
   HostPending: {
     severity: 'info',
     title: 'Host is not recorded yet',

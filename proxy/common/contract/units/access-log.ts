@@ -46,6 +46,7 @@ export const plainVariables = [
   'Query',
   'Proto',
   'UserAgent',
+  'User',
   'StatusCode',
   'Duration',
   'DurationMs',

@@ -45,6 +45,11 @@ export function signedPayload(token: string, keys: JwtKeys): { readonly payload:
   return { payload: token.slice(headerEnd + 1, payloadEnd) };
 }
 
+/** The claims that a token states about itself, which prove nothing. Null if it has none. */
+export function unverifiedClaimsOf(token: string): JwtClaims | null {
+  return token.length > maxTokenLength ? null : objectIn(token.split('.', 2)[1] ?? '');
+}
+
 export function isFault(outcome: JwtClaims | JwtFault): outcome is JwtFault {
   return typeof outcome === 'string';
 }

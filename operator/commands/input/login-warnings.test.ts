@@ -1,0 +1,232 @@
+// What `validate` and `diff` say about logins.
+
+import { describe, expect, it } from 'vitest';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, object, pipeline, route } from '#test/support/fixtures/manifests.ts';
+import { reportOf } from '#test/support/gateway/diff-manifests.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
+import { validate } from '../validate.ts';
+
+const discoveryAt = (origin: string) => ({ discovery: `${origin}/.well-known/openid-configuration` });
+const secret = {
+  apiVersion: 'v1',
+  kind: 'Secret',
+  metadata: { name: 'sso' },
+  stringData: { a: 'first', b: 'second', users: 'ada:{PLAIN}x' },
+};
+const valueOf = (key: string) => ({ valueFrom: { secretKeyRef: { name: 'sso', key } } });
+const login = (more: Mapping = {}) => ({
+  name: 'login',
+  kind: 'OIDCAdaptor',
+  clientId: 'shop',
+  clientSecret: valueOf('a'),
+  redirectURI: '/callback',
+  ...discoveryAt('https://sso.corp.example'),
+  ...more,
+});
+const validator = (fields: Mapping, name = 'check') => ({ name, kind: 'Validator', ...fields });
+const claims = (fields: Mapping = { groups: { values: ['admins'] } }) => validator({ claims: fields }, 'claims');
+const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://app.example' }] }] };
+const issuer = (name: string, more = {}) => ({ issuer: name, jwksUrl: `https://${name}.example/keys`, ...more });
+const twoIssuers = { issuers: [issuer('a'), issuer('b')] };
+const google = discoveryAt('https://accounts.google.com');
+
+function site(
+  filters: Mapping[],
+  { hosts = ['a.corp.example'], flow = [] as Mapping[], outer = [] as Mapping[] } = {},
+): Mapping[] {
+  const rules = hosts.map((host) => ({ host, paths: [route('/', 'app')] }));
+  const global = outer.length === 0 ? [] : [object('GlobalFilter', 'outer', { beforePipeline: { filters: outer } })];
+  const web = object('HTTPServer', 'web', { port: 80, rules, ...(outer.length > 0 && { globalFilter: 'outer' }) });
+  return [secret, ...service('sso', 8080), web, ...global, pipeline('app', [...filters, proxy], { flow })];
+}
+
+async function findingsOf(objects: Mapping[], ...flags: string[]): Promise<string[]> {
+  const { out } = await runCommand(validate, ['-f', '-', '-o', 'json', ...flags], manifest(...objects));
+  const { findings } = JSON.parse(out) as {
+    findings: { severity: string; code: string; path: string; message: string }[];
+  };
+  return findings.map(({ severity, code, path, message }) => `${severity} ${path}: ${message} (${code})`);
+}
+
+describe('validate', () => {
+  const hosts = ['a.corp.example', 'b.corp.example'];
+  const fullUri = { redirectURI: 'https://a.corp.example/callback' };
+
+  it.each<[RegExp, Mapping[]]>([
+    [/^warning .*sessionDuration: .*disabled.*maxSessionDuration/, site([login({ sessionDuration: '8h' })])],
+    [/^warning spec.filters\[0\].discovery: anybody .* accounts.google.com.*AnyAccountAdmitted/, site([login(google)])],
+    [/^warning spec.beforePipeline.filters\[0\].discovery: anybody/, site([], { outer: [login(google)] })],
+    [
+      /^warning .*authorizationEndpoint: anybody .* github.com/,
+      [
+        secret,
+        pipeline('alone', [
+          login({
+            discovery: undefined,
+            authorizationEndpoint: 'https://github.com/a',
+            tokenEndpoint: 'https://github.com/t',
+            userinfoEndpoint: 'https://api.github.com/user',
+          }),
+        ]),
+      ],
+    ],
+    [
+      /^warning .*jwt: the keys of www.googleapis.com/,
+      site([validator({ jwt: { jwksUrl: 'https://www.googleapis.com/oauth2/v3/certs' } })]),
+    ],
+    [/^warning .*redirectURI: .*also protects b.corp.example/, site([login(fullUri)], { hosts })],
+    [/^warning .*claims: no earlier filter/, site([claims()])],
+    [
+      /^warning .*issuers: .*only get the subject/,
+      site([validator({ jwt: twoIssuers, claimHeaders: { 'X-User': 'sub' } })]),
+    ],
+    [/^warning .*issuers: .*only get the subject/, site([validator({ oauth2: { jwt: twoIssuers } })])],
+    [
+      /^warning .*claims.sub: .*several issuers/,
+      site([validator({ jwt: twoIssuers }), claims({ sub: { values: ['7'] } })]),
+    ],
+    [
+      /^error .*claims: .*only check/,
+      site([validator({ jwt: issuer('a'), claims: { groups: { values: ['admins'] } } })]),
+    ],
+    [/^error .*claims: .*empty/, site([login(), claims({})])],
+    [
+      /^error .*jwksUrl: .*exclude each other/,
+      site([validator({ jwt: { ...twoIssuers, jwksUrl: 'https://c.example' } })]),
+    ],
+    [/^error .*issuers\[1\].issuer: .*twice/, site([validator({ jwt: { issuers: [issuer('a'), issuer('a')] } })])],
+    [/^error .*cookieDomain: .*outside other.example/, site([login({ ...fullUri, cookieDomain: 'other.example' })])],
+    [/^error .*cookieDomain: .*a domain such as/, site([login({ cookieDomain: 'example; Path=/' })])],
+    [
+      /^error .*service.*ReferenceGrant/,
+      [
+        ...site([login({ service: { name: 'sso', namespace: 'identity', port: 80 } })]),
+        ...service('sso', 8080, { namespace: 'identity' }),
+      ],
+    ],
+  ])('says %s', async (expected, objects) => {
+    expect(await findingsOf(objects)).toContainEqual(expect.stringMatching(expected));
+  });
+
+  it.each<[string, Mapping[]]>([
+    [
+      'a provider of the company',
+      site([login({ maxSessionDuration: '8h', service: { name: 'sso', port: 80 } })], { hosts }),
+    ],
+    ['claims in a later pipeline', site([claims()], { outer: [login(google)] })],
+    ['one redirect URI for a domain', site([login({ ...fullUri, cookieDomain: 'corp.example' })], { hosts })],
+    ['one redirect URI for its host', site([login(fullUri)])],
+    [
+      'shared keys with audiences',
+      site([validator({ jwt: { jwksUrl: 'https://www.googleapis.com/certs', audiences: ['shop'] } })]),
+    ],
+    [
+      'a subject with its issuer',
+      site([validator({ jwt: twoIssuers, claimHeaders: { 'X-User': 'sub', 'X-Issuer': 'iss' } })]),
+    ],
+  ])('is silent about %s', async (_, objects) => expect(await findingsOf(objects)).toEqual([]));
+
+  it("allows cookieDomain under strict tenancy only in the operator's namespace", async () => {
+    const objects = site([login({ cookieDomain: 'corp.example' })]);
+    expect(await findingsOf(objects, '--tenancy=strict')).toContainEqual(
+      expect.stringMatching(/^error .*cookieDomain: only the operator.*CookieDomainNotAllowed/),
+    );
+  });
+});
+
+describe('a flow that jumps over a filter that names the user', () => {
+  const skip = (...actions: Mapping[]) => ({
+    name: 'skip',
+    kind: 'Rewriter',
+    steps: [{ when: [{ value: '$uri', equals: '/open' }], do: [...actions, { result: 'result0' }] }],
+  });
+  const remove = (name: string) => ({ requestHeader: { name, value: '' } });
+  const jumping = (guard: Mapping, first = skip()) =>
+    site([first, { ...guard, name: 'guard' }], {
+      flow: [{ filter: 'skip', jumpIf: { result0: 'proxy' } }, { filter: 'guard' }, { filter: 'proxy' }],
+    });
+  const forwardAuth = {
+    kind: 'ForwardAuth',
+    url: 'http://auth.example',
+    copyHeaders: ['Remote-User', 'Authorization'],
+  };
+  const exposedBy = async (objects: Mapping[]) =>
+    (await findingsOf(objects)).flatMap((text) => /can choose (.*?);.*UserHeadersForgeable/.exec(text)?.[1] ?? []);
+
+  it.each<[string, Mapping]>([
+    ['X-User, X-User-Info, X-ID-Token, X-Access-Token', login({ claimHeaders: { 'X-User': 'sub' } })],
+    ['X-AUTH-USER', validator({ basicAuth: { users: valueOf('users') } })],
+    ['X-Authenticated-Userid, X-Authenticated-Scope', validator({ oauth2: { jwt: issuer('a') } })],
+    ['Remote-User', forwardAuth],
+    ['X-Consumer', { kind: 'ConsumerAuth' }],
+  ])('exposes %s, unless the jump removes them', async (headers, guard) => {
+    expect(await exposedBy(jumping(guard))).toEqual([headers]);
+    expect(await exposedBy(jumping(guard, skip(...headers.split(', ').map(remove))))).toEqual([]);
+    expect(await exposedBy(site([{ ...guard, name: 'guard' }]))).toEqual([]);
+  });
+
+  it('counts a refusal that leads to the backend, unless the filter has removed its headers', async () => {
+    const optional = (guard: Mapping, result: string) =>
+      site([{ ...guard, name: 'guard' }], {
+        flow: [{ filter: 'guard', jumpIf: { [result]: 'proxy' } }, { filter: 'proxy' }],
+      });
+    expect(await exposedBy(optional(forwardAuth, 'denied'))).toEqual(['Remote-User']);
+    expect(await exposedBy(optional(login(), 'oidcFiltered'))).toEqual([]);
+  });
+
+  it('counts the end of a pipeline that runs before the backend', async () => {
+    const last = { name: 'last', kind: 'RequestAdaptor', header: { del: ['X-ID-Token'] } };
+    const flow = [{ filter: 'skip', jumpIf: { result0: 'last' } }, { filter: 'login' }, { filter: 'last' }];
+    const objects = [
+      secret,
+      object('GlobalFilter', 'outer', { beforePipeline: { flow, filters: [skip(remove('X-User-*')), login(), last] } }),
+    ];
+    expect(await exposedBy(objects)).toEqual(['X-Access-Token']);
+  });
+});
+
+describe('diff', () => {
+  const changeOf = async (before: Mapping[], after: Mapping[]) => {
+    const { changes } = await reportOf(site(before), site(after));
+    return {
+      kind: changes[0]?.kinds[0],
+      endsSessions: changes.some(({ details }) => details.join().includes('all sessions of')),
+    };
+  };
+  const hooks = { publicPaths: [{ pathPrefix: '/hooks' }] };
+
+  it.each<[Mapping, Mapping, string, boolean]>([
+    [{}, { name: 'renamed' }, 'other-filters', true],
+    [{}, { scopes: ['openid', 'profile', 'email'] }, 'other-protection', true],
+    [{}, { clientSecret: valueOf('b') }, 'other-protection', true],
+    [{}, { cookieDomain: 'corp.example' }, 'less-protected', true],
+    [{ cookieDomain: 'corp.example' }, { cookieDomain: 'a.corp.example' }, 'other-filters', true],
+    [{}, hooks, 'less-protected', false],
+    [hooks, { publicPaths: [{ path: '/hooks/push' }] }, 'other-filters', false],
+    [hooks, { publicPaths: [{ pathPrefix: '/hooks-admin' }] }, 'less-protected', false],
+    [{ forwardTokens: false }, {}, 'less-protected', false],
+    [{ maxSessionDuration: '8h' }, { maxSessionDuration: '9h' }, 'less-protected', false],
+    [{}, { service: { name: 'sso', port: 80 } }, 'other-protection', false],
+    [{}, { logUser: 'email' }, 'other-filters', false],
+  ])('calls %j to %j %s; sessions end: %s', async (before, after, kind, endsSessions) => {
+    expect(await changeOf([login(before)], [login(after)])).toEqual({ kind, endsSessions });
+  });
+
+  it.each<[string, Mapping[], Mapping[], boolean]>([
+    ['a further group', [login(), claims()], [login(), claims({ groups: { values: ['admins', 'staff'] } })], true],
+    ['a removed rule', [login(), claims()], [login()], true],
+    ['a further issuer', [validator({ jwt: { issuers: [issuer('a')] } })], [validator({ jwt: twoIssuers })], true],
+    ['a second issuer beside a single one', [validator({ jwt: issuer('a') })], [validator({ jwt: twoIssuers })], true],
+    ['a removed issuer', [validator({ jwt: twoIssuers })], [validator({ jwt: { issuers: [issuer('b')] } })], false],
+    [
+      'own audiences of an issuer',
+      [validator({ jwt: { audiences: ['shop'], issuers: [issuer('a')] } })],
+      [validator({ jwt: { audiences: ['shop'], issuers: [issuer('a', { audiences: ['api'] })] } })],
+      true,
+    ],
+  ])('judges %s', async (_, before, after, isWeaker) => {
+    expect((await changeOf(before, after)).kind === 'less-protected').toBe(isWeaker);
+  });
+});

@@ -1,0 +1,65 @@
+// `claims`: judges the claims that an earlier filter has verified, such as the groups of a user who has logged in.
+
+import { rejection } from '#proxy/pipeline/answers.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
+import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
+import { pipelineOfFilter } from '#proxy/pipeline/login-state.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
+import { claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import { rejectWithPage } from '#proxy/toolkit/credentials/refusal-page.ts';
+import { type Check, Refusal } from './refusals.ts';
+import type { ValuesSpec } from './values-schema.ts';
+import { compileValues, type ValueTest } from './values.ts';
+
+export class ClaimsCheck implements Check {
+  private readonly filterId: string;
+  private readonly pipeline: string;
+  private readonly claimHeaders: ClaimHeaders;
+  private readonly rules: readonly { readonly name: string; readonly test: ValueTest; readonly refusal: Refusal }[];
+  private readonly unverified: Refusal;
+
+  constructor(spec: Readonly<Record<string, ValuesSpec>>, scope: FilterScope, claimHeaders: ClaimHeaders) {
+    this.filterId = scope.id;
+    this.pipeline = pipelineOfFilter(scope);
+    this.claimHeaders = claimHeaders;
+    this.rules = Object.entries(spec).map(([name, values]) => ({
+      name,
+      test: compileValues(values),
+      refusal: new Forbidden(scope, `the claim ${name} has no accepted value`),
+    }));
+    this.unverified = new Refusal(scope, 401, 'no earlier filter has verified any claims');
+    // Fail closed: without rules, this check would admit every user.
+    if (this.rules.length === 0) throw new Error('`claims` is empty');
+  }
+
+  check(_request: PipelineRequest, ctx: RequestContext): Refusal | null {
+    const { verifiedClaims: claims, login } = ctx;
+    if (claims === null) {
+      // Only a login of the same pipeline counts, so that a route cannot exempt a path from the rules of a GlobalFilter.
+      if (login.publicIn !== this.pipeline) return this.unverified;
+      if (ctx.namespace === defaultNamespace) login.waive(this.filterId);
+      return null;
+    }
+    this.claimHeaders.logUser(ctx, claims);
+    return this.rules.find(({ name, test }) => !claimValues(claims.values, name).some(test))?.refusal ?? null;
+  }
+}
+
+/** A 403, with a page for browsers. A new login would bring the same claims, so the page offers the logout instead. */
+class Forbidden extends Refusal {
+  private readonly rejection: ProxyError;
+
+  constructor(scope: FilterScope, reason: string) {
+    super(scope, 403, reason);
+    this.rejection = rejection(scope, 403, reason);
+  }
+
+  override answer(ctx: RequestContext): void {
+    const url = ctx.verifiedClaims?.logoutPath;
+    rejectWithPage(ctx, this.rejection, {
+      reason: 'You are logged in, but your account has no access to this page.',
+      link: url === undefined ? null : { text: 'Log out', url },
+    });
+  }
+}
