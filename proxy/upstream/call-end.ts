@@ -41,6 +41,15 @@ function mayBeClientsFault(call: UpstreamCall | null, error: ProxyError): boolea
   return call?.uploadedAt === Number.POSITIVE_INFINITY && error.retry !== 'unsent';
 }
 
+/**
+ * Whether a call has failed because the pool had no server that it could reach, so that none has received the request.
+ * Refusals by a limit or by the connect policy do not count.
+ */
+export function reachedNoServer({ code, source, retry }: ProxyError): boolean {
+  if (code === 'NoEndpoint' || code === 'CircuitOpen') return true;
+  return retry === 'unsent' && source === 'upstream' && code !== 'ConnectForbidden';
+}
+
 /** A reset with CANCEL means CANCELLED. gRPC servers send it when the client's deadline passes. */
 export function isGrpcCancellation(request: UpstreamRequest, { code }: ProxyError): boolean {
   return code === 'UpstreamCancelled' && isGrpc(request.headers);

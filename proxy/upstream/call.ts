@@ -33,6 +33,8 @@ const maxConnects = 4;
 const otherFamilyAfterMs = 1000;
 /** A connection attempt that is still unanswered after this time suggests another address, as in RFC 8305 5. */
 const slowConnectMs = 250;
+/** No working server takes this long to connect, even if one packet is lost. */
+const deadConnectMs = 2000;
 const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
 export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectionWaiter, Deadline, AwaitingCall {
@@ -69,6 +71,8 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   /** A new connection was opened although idle ones exist, because their server may be about to close them. */
   private spared = false;
   private repeated = false;
+  /** The request is being repeated, although a server may have received it. */
+  private mayBeReceived = false;
   /** The endpoint was withdrawn and has sent nothing since. */
   private abandoned = false;
   private informed = 0;
@@ -281,6 +285,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     if ((again || this.maySwitch(error)) && (this.switchEndpoint() || again)) {
       if (!again) this.noteAttempt(error);
       this.repeated = true;
+      this.mayBeReceived = error.retry !== 'unsent';
       this.exchange = null;
       // The timeout has expired, and the next attempt gets its own.
       if (this.due === 0) this.deadlines?.add(this);
@@ -328,7 +333,8 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
       this.abandonAnswer(text);
       return;
     }
-    const error = new ProxyError('UpstreamTimeout', text);
+    const isUnsent = this.connecting && !this.mayBeReceived;
+    const error = new ProxyError('UpstreamTimeout', text, { retry: isUnsent ? 'unsent' : 'never' });
     if (this.reused) this.poolAt(this.address)?.doubt?.(this.owner.now() - ms);
     this.over = true;
     this.stop(error);
@@ -446,7 +452,10 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.over = true;
     this.stop(error);
     this.leave();
-    this.callbacks.error(error);
+    const { code, detail, cause, retry } = error;
+    // The error must describe the whole call, not only its last connection.
+    const isMisleading = retry === 'unsent' && this.mayBeReceived;
+    this.callbacks.error(isMisleading ? new ProxyError(code, detail, { retry: 'idempotent', cause }) : error);
   }
 
   private stop(cause: ProxyError): void {
@@ -530,10 +539,12 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   /** If all timeouts, ours or the clients', are shorter than the connect timeout, only this reveals a silent endpoint. */
   private noteAbortedConnect(cause: ProxyError): void {
     const now = this.owner.now();
-    const isSlow = now - (this.connectingSince ?? now) >= slowConnectMs;
+    const waited = now - (this.connectingSince ?? now);
+    const isSlow = waited >= slowConnectMs;
     const isTimeout = cause.code === 'UpstreamTimeout';
     if (isSlow && isTimeout) this.markSilent(now);
-    else if (isSlow || isTimeout) this.owner.silent.avoid(this.endpoint, now, this.target.isProxied);
+    else if (isSlow || isTimeout)
+      this.owner.silent.avoid(this.endpoint, now, this.target.isProxied, waited < deadConnectMs);
   }
 
   // ── the timeouts of the response body ──

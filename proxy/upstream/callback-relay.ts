@@ -42,6 +42,10 @@ export abstract class CallbackRelay implements UpstreamCallbacks {
     return this.callbacks.dueAt ?? 0;
   }
 
+  get hasStandby(): boolean {
+    return this.callbacks.hasStandby === true;
+  }
+
   inform(status: number, headers: HeaderList): void {
     this.callbacks.inform(status, headers);
   }

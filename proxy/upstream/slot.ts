@@ -2,6 +2,7 @@
 // that refer to it need no rebuild. Calls in progress stay with the instance that took them, and requests that began
 // before the change get the former version from `ctx.upstreamOf()`.
 
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyBuffer } from './buffering/body-space.ts';
@@ -19,12 +20,17 @@ import {
 } from './upstream.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
+/** How long a standby is shown as serving after it has taken a request from a pool with ready servers. */
+const servingMs = 10_000;
+
 export class UpstreamSlot implements Upstream {
   readonly name: string;
   current: UpstreamInstance | null = null;
   rate: PoolRate | null = null;
   bodyBuffer: BodyBuffer | null = null;
   private watchers: Set<() => void> | null = null;
+  /** The last request that went to the standby although the pool had ready servers. */
+  private lastMove: { readonly at: number; readonly cause: ProxyError } | null = null;
 
   constructor(name: string) {
     this.name = name;
@@ -76,6 +82,23 @@ export class UpstreamSlot implements Upstream {
     if (target !== null) selector?.responded(target, request, response);
   }
 
+  movedToStandby(cause: ProxyError): void {
+    const { current } = this;
+    if (current === null) return;
+    current.deps.common?.count?.(this.name, 'standby');
+    if (hasReadyServer(current)) this.lastMove = { at: current.now(), cause };
+  }
+
+  /** Null unless `standby` takes the requests of this upstream. */
+  standbyState(standby: Upstream | null): LiveState | null {
+    const { current, lastMove } = this;
+    if (current === null || (standby?.servingServers?.length ?? 0) === 0) return null;
+    const serving = { kind: 'standby', subject: 'the standby', state: 'serving', degraded: true };
+    if (!hasReadyServer(current)) return { ...serving, reason: 'the pool has no ready and healthy server' };
+    const isRecent = lastMove !== null && current.now() - lastMove.at < servingMs;
+    return isRecent ? { ...serving, reason: lastMove.cause.message } : null;
+  }
+
   get content(): Upstream['content'] {
     return this.current?.content;
   }
@@ -112,3 +135,7 @@ export class UpstreamSlot implements Upstream {
 }
 
 const noServers: readonly string[] = [];
+
+function hasReadyServer({ readyServers, usable }: UpstreamInstance): boolean {
+  return readyServers.length > 0 && usable.length > 0;
+}

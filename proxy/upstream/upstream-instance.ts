@@ -223,6 +223,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const mayHaveLogin = (this.logins !== null && this.logins.size > 0) || logsIn(request.headers);
     let target = failed === null ? null : this.another(request, callbacks, failed);
     if (callbacks.server !== undefined) target = this.targets.find(({ id }) => id === callbacks.server) ?? null;
+    else if (this.content.hasStandby === true && this.isDown && callbacks.hasStandby === true) target = null;
     else target ??= mayHaveLogin ? pickForLogin(this, request, callbacks) : pickTarget(this, request, callbacks);
     if (target === null) {
       const lacking = this.targets.length === 0 ? 'usable' : 'healthy';
@@ -262,6 +263,16 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   timedOut(endpoint: string): void {
     if (this.targets.length > 1) this.awaited?.endpointSilent(endpoint);
+  }
+
+  /** All servers are terminating or do not answer, so they are only worth a try if there is no standby. */
+  private get isDown(): boolean {
+    const { silent } = this;
+    if (onlyTerminating(this.content, this.endpoints)) return true;
+    return (
+      silent.some &&
+      this.usable.every(({ pools }) => pools.every(({ endpoint }) => silent.isDown(endpoint, this.now())))
+    );
   }
 
   private noUpgrade(): ProxyError {

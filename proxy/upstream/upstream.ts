@@ -64,6 +64,11 @@ export interface UpstreamCallbacks {
   readonly dueAt?: number;
   /** The call is not refused for lack of memory or connections, because earlier calls of its request have had effects. */
   readonly isNeverShed?: boolean;
+  /**
+   * The caller will send the request to a standby if this call reaches no server. The call then fails at once, instead of
+   * trying terminating or silent endpoints, or waiting for a retry.
+   */
+  readonly hasStandby?: boolean;
   /** There is a connection, and the request is being written to it. */
   sent?(): void;
   /** The call has ended, including its response body or tunnel. After a failure, this is called before error(). */
@@ -106,6 +111,8 @@ export interface Upstream {
   readonly servingServers?: readonly string[];
   /** Calls `fn` when `readyServers` may have changed, until the returned function is called. */
   watch?(fn: () => void): () => void;
+  /** Records that a request has gone to the standby, after a call of this upstream failed with `cause`. */
+  movedToStandby?(cause: ProxyError): void;
   /** Where the caller collects a request's body before send(). Null or absent if bodies stream. */
   readonly bodyBuffer?: BodyBuffer | null;
   /** The pool's settings. An edit of the pool replaces the object. */

@@ -2,6 +2,7 @@
 // resolves, and from endpoints units. They are updated in place, and only in the upstreams that use them.
 
 import type { HasStates, UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import { standbyOf } from '#proxy/common/contract/units/names.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
@@ -142,6 +143,8 @@ export class Upstreams {
       const instance: (UpstreamInstance & HasStates) | null = slot.current;
       for (const state of instance?.states?.() ?? []) yield { ...state, unit: slot.name };
       for (const state of slot.rate?.states() ?? []) yield { ...state, unit: slot.name };
+      const standby = instance?.content.hasStandby && slot.standbyState(this.slots.find(standbyOf(slot.name)));
+      if (standby) yield { ...standby, unit: slot.name };
     }
   }
 

@@ -6,7 +6,7 @@ import { observe } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { type ClaimedHandle, isReleased, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
-import { routeOfRule, backendPoolTitles } from '#proxy/common/contract/units/names.ts';
+import { routeOfRule, backendPoolTitles, standbyOf } from '#proxy/common/contract/units/names.ts';
 import { backendOfCall, backendOfPipeline, methodLabel, nginxLabelsOf, statusLabel } from './backend-labels.ts';
 import { backendHistograms, type RouteLabels, seriesName } from './backend-series.ts';
 import type { RecordedPath, RequestObserver, RequestRecord } from './record.ts';
@@ -67,9 +67,15 @@ export class BackendCounter implements RequestObserver {
     if (known.withNginx) this.countRequest(known, record);
   }
 
-  /** ingress-nginx counts each request once, with the status that the client got, even if no backend was called. */
+  /**
+   * ingress-nginx counts each request once, with the status that the client got, even if no backend was called. A request
+   * that went to a standby counts as failed, or else a canary analysis would promote a dead backend.
+   */
   private countRequest(known: PathSeries, record: RequestRecord): void {
-    const handle = this.handleOf(known, record, record.upstreams.findLast(isBackendOfIngress), record.status || 499);
+    const call = record.upstreams.findLast(isBackendOfIngress);
+    const hasMoved =
+      call?.status === 0 && record.upstreams.some(({ upstream }) => upstream === standbyOf(call.upstream));
+    const handle = this.handleOf(known, record, call, hasMoved ? statusOfCall(call, 0) : record.status || 499);
     if (handle === null) return;
     observe(handle, backendHistograms.requestSeconds, record.durationMs / 1000);
     observe(handle, backendHistograms.requestBytes, record.bytesIn);

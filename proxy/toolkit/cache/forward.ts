@@ -70,6 +70,10 @@ export abstract class CacheForward
     return this.receiver?.isNeverShed === true;
   }
 
+  get hasStandby(): boolean {
+    return this.receiver?.hasStandby === true;
+  }
+
   get account(): BodyAccount | null {
     return this.receiver?.account ?? null;
   }

@@ -51,7 +51,7 @@ export const poolAccess = {
   ...harmless('protocol', 'loadBalance', 'healthCheck', 'outlierDetection', 'proxyProtocol', 'setUpstreamHost'),
   ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'maxConcurrentRequests', 'serverMaxBodySize'),
   ...harmless('retryPolicy', 'circuitBreakerPolicy', 'timeLimiterPolicy', 'failureCodes', 'compression', 'spanName'),
-  ...harmless('bufferRequests', 'useEnvProxy'),
+  ...harmless('bufferRequests', 'useEnvProxy', 'standby'),
   ...inUpstream('rateLimiterPolicy', 'serviceScheme', 'tlsVerify'),
   memoryCache: cacheAccess,
 };
@@ -78,7 +78,7 @@ export const upstreamAccess = {
   ),
   ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'timeLimit', 'timesBody', 'maxConcurrent'),
   ...harmless('serverMaxBodySize', 'serverMaxHeaderFields', 'maxIdleConns', 'maxIdleConnsPerHost', 'bufferRequests'),
-  ...harmless('routeBackend', 'notForGrpc', 'isInSplit'),
+  ...harmless('routeBackend', 'notForGrpc', 'isInSplit', 'hasStandby'),
   redirects: noDirection,
   rate: group(weakerIfUnset, {
     ...harmless('name', 'timeout'),

@@ -19,6 +19,8 @@ interface Silence {
   /** The endpoint gets neither requests nor probes before this time. */
   until: number;
   needsProbe: boolean;
+  /** Only a short attempt has gone unanswered, so the endpoint may just be far away. */
+  readonly mayBeSlow: boolean;
 }
 
 /** Whether a connection attempt got no answer from the endpoint's machine. In a local network, ARP gives up after 3 s. */
@@ -56,9 +58,15 @@ export class SilentEndpoints {
   }
 
   /** A probe cannot reach an endpoint behind the company's HTTP proxy, so a request tries such an endpoint instead. */
-  avoid(endpoint: string, now: number, isProxied = false): void {
+  avoid(endpoint: string, now: number, isProxied = false, wasShort = false): void {
     this.forgetOld(now);
-    this.silences.set(endpoint, { until: now + avoidMs, needsProbe: !isProxied });
+    const mayBeSlow = wasShort && this.silences.get(endpoint)?.mayBeSlow !== false;
+    this.silences.set(endpoint, { until: now + avoidMs, needsProbe: !isProxied, mayBeSlow });
+  }
+
+  /** Like isAvoided(), but only with enough evidence to give up a pool's last endpoint. */
+  isDown(endpoint: string, now: number): boolean {
+    return this.silences.get(endpoint)?.mayBeSlow === false && this.isAvoided(endpoint, now);
   }
 
   /** Records a connection attempt of a request. Other requests avoid the endpoint until its result is due. */

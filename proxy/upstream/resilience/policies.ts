@@ -183,7 +183,9 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   error(cause: ProxyError): void {
-    this.endWith(cause);
+    // Otherwise the circuit would open, and keep requests at the standby after an endpoint has returned.
+    if (cause.code === 'NoEndpoint' && this.hasStandby) this.end({ status: 0 }, false);
+    else this.endWith(cause);
     this.callbacks.error(cause);
   }
 

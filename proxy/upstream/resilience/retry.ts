@@ -12,7 +12,7 @@ import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchan
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { grpcCode, httpStatusOf, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { isGrpcCancellation, idempotent } from '../call-end.ts';
+import { isGrpcCancellation, idempotent, reachedNoServer } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { discardAnswer } from '../discard.ts';
 import type { RetryBudget } from './retry-budget.ts';
@@ -85,7 +85,8 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   }
 
   error(cause: ProxyError): void {
-    if (!isGrpcCancellation(this.request, cause) && this.mayRepeat(cause)) this.repeat(0, cause);
+    const isFinal = isGrpcCancellation(this.request, cause) || (reachedNoServer(cause) && this.hasStandby);
+    if (!isFinal && this.mayRepeat(cause)) this.repeat(0, cause);
     else this.callbacks.error(cause);
   }
 

@@ -18,6 +18,8 @@ export const upstreamEvents = [
   'rate_limit_refused',
   'rate_limit_delayed',
   'rate_limit_crowded',
+  // A request reached no server of this upstream, and went to its standby.
+  'standby',
 ] as const;
 
 export type UpstreamEvent = (typeof upstreamEvents)[number];
@@ -29,6 +31,7 @@ export const countingFields: readonly (keyof UpstreamContent)[] = [
   'timeLimit',
   'rate',
   'redirects',
+  'hasStandby',
 ];
 
 export function upstreamEventSeries(unit: string): string {

@@ -89,6 +89,8 @@ export const backendFields = {
     .meta({ since: 23 }),
   /** The cookie of `sticky` also keeps a client on this side of a split, so responses from the cache set it too. */
   isInSplit: z.literal(true).optional().meta({ since: 23 }),
+  /** The filter has a second upstream for the requests that reach no server of this one. standbyOf() gives its name. */
+  hasStandby: z.literal(true).optional().meta({ since: 25 }),
 };
 
 export const shortestCheckIntervalMs = 100;
