@@ -11,15 +11,12 @@ const perToken = ['at_hash', 'auth_time', 'c_hash', 'exp', 'iat', 'jti', 'nbf', 
 const longNumber = /\d{16}/;
 
 export class Claims {
-  /** For claims from a login in a browser: the path at which the user can log out, if there is one. */
-  readonly logoutPath: string | undefined;
   private readonly encoded: string;
   private parsed: Mapping | null = null;
   private key: string | null = null;
 
   /** `encoded` is a JSON object in base64 or base64url. */
-  constructor(encoded: string, logoutPath?: string) {
-    this.logoutPath = logoutPath;
+  constructor(encoded: string) {
     this.encoded = encoded;
   }
 

@@ -13,6 +13,8 @@ export class LoginState {
   readonly cookies: Cookie[] = [];
   /** The verified user for the access log, or ``. */
   loggedUser = '';
+  /** The path at which the user of a browser can log out, once a login with such a path has passed the request. */
+  logoutPath: string | undefined = undefined;
   /** The unit of the last pipeline whose login has passed the request as public, or ``. */
   publicIn = '';
   /** The IDs of the filters that could have identified the client, but have let the request pass without a check. */

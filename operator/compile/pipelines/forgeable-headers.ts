@@ -25,13 +25,18 @@ export function forgeableHeaders(
   return names.flatMap((name, index) => {
     const isOwnNode = (node: Node): boolean => node.filter === name && node.namespace === 'DEFAULT';
     if (!flow.some(isOwnNode)) return [];
-    const exposed = userHeadersOf(filters.get(name)).filter(
-      (header) => !credentials.test(header) && reachesBackend(header, { flow, filters, isOwnNode }),
+    const exposed = forgeableHeadersOf(filters.get(name)).filter((header) =>
+      reachesBackend(header, { flow, filters, isOwnNode }),
     );
     if (exposed.length === 0) return [];
     const message = `a request can reach the backend without passing the filter ${name}, so its client can choose ${exposed.join(', ')}; on that way through the flow, remove the headers with a RequestAdaptor that has \`header: { del: [${exposed.join(', ')}] }\``;
     return [diagnostic('UserHeadersForgeable', object, `${path}.filters[${index}]`, message)];
   });
+}
+
+/** The headers in which a filter names the user, and that a backend cannot verify. */
+export function forgeableHeadersOf(filter: KnownFilter | undefined): string[] {
+  return userHeadersOf(filter).filter((header) => !credentials.test(header));
 }
 
 interface Search {

@@ -146,7 +146,7 @@ class OidcAdaptor implements FilterInstance<Result> {
   }
 
   private userOf(session: Session): User {
-    const claims = new Claims(session.userInfo, this.spec.logoutPath);
+    const claims = new Claims(session.userInfo);
     return { session, endsAt: limitedEndOf(session, this.spec), claims, claimLines: this.claimHeaders.linesOf(claims) };
   }
 
@@ -158,6 +158,7 @@ class OidcAdaptor implements FilterInstance<Result> {
       headers.append('X-User-Info', session.userInfo);
     }
     headers.append('X-Origin-Request-URL', this.site.originOf(ctx) + ctx.sentTarget);
+    ctx.login.logoutPath ??= this.spec.logoutPath;
     this.claimHeaders.accept(ctx, request, claims, claimLines);
     return '';
   }

@@ -56,7 +56,7 @@ class Forbidden extends Refusal {
   }
 
   override answer(ctx: RequestContext): void {
-    const url = ctx.verifiedClaims?.logoutPath;
+    const url = ctx.login.logoutPath;
     rejectWithPage(ctx, this.rejection, {
       reason: 'You are logged in, but your account has no access to this page.',
       link: url === undefined ? null : { text: 'Log out', url },

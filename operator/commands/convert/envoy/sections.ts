@@ -2,19 +2,21 @@
 // or not at all. If such a section cannot be converted, the result starts with a filter that refuses every request. That
 // filter keeps the routes closed even after the user has deleted the original policy.
 
+import { forgeableHeadersOf } from '#operator/compile/pipelines/forgeable-headers.ts';
 import { noMetadata, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { listOf, type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { withUndecided } from '../../input/repository/variables.ts';
 import { Field } from './field.ts';
 
 export interface Step {
   readonly filter: Mapping & { readonly name: string; readonly kind: string };
-  /** If the filter ends with `result0`, the pipeline skips the next step, or all remaining steps. */
-  readonly skips?: 'next' | 'all';
-  /** For a Validator: the next step only runs after a refusal, and replaces the Validator's response. */
-  readonly nextStepRefuses?: true;
+  /** If the filter ends with `result0`, the pipeline skips the next step, all remaining steps, or this many. */
+  readonly skips?: 'next' | 'all' | number;
+  /** If the filter passes the request, the pipeline skips this many steps. */
+  readonly passesOver?: number;
   /** The step's place in `phases`. Absent if the step may run at any time. */
   readonly phase?: number | undefined;
 }
@@ -124,15 +126,42 @@ function faultOf(part: Part, { namespace, name, location }: RawObject): string |
 
 /** A jump to END would stop the request, so steps are skipped by a jump to a last filter that does nothing. */
 export function pipelineOf(steps: readonly Step[]): Mapping {
-  const filters = steps.map(({ filter }) => filter);
-  if (steps.every(({ skips, nextStepRefuses }) => (skips ?? nextStepRefuses) === undefined)) return plain({ filters });
+  const countOf = ({ skips = 0 }: Step): number => (skips === 'all' ? steps.length : skips === 'next' ? 1 : skips);
+  const filters = steps.map((step, index) =>
+    withRemovals(step, steps.slice(0, index), steps.slice(index + 1, index + 1 + countOf(step))),
+  );
+  if (steps.every(({ skips, passesOver }) => (skips ?? passesOver) === undefined)) return plain({ filters });
   const done = rewriter('done', [{ do: [{ result: '' }] }]).filter;
-  const flow = steps.map(({ filter, skips, nextStepRefuses }, index) => {
-    const [next = done, afterNext = done] = filters.slice(index + 1, index + 3);
-    if (nextStepRefuses) return { filter: filter.name, jumpIf: { invalid: next.name, '': afterNext.name } };
-    return { filter: filter.name, jumpIf: skips && { result0: (skips === 'next' ? afterNext : done).name } };
+  const flow = steps.map((step, index) => {
+    const after = (count: number): string => (filters[index + 1 + count] ?? done).name;
+    if (step.passesOver !== undefined) return { filter: step.filter.name, jumpIf: { '': after(step.passesOver) } };
+    return { filter: step.filter.name, jumpIf: step.skips && { result0: after(countOf(step)) } };
   });
   return plain({ flow: [...flow, { filter: done.name }], filters: [...filters, done] });
+}
+
+/** A step that skips filters which name the user removes their headers, so that a client cannot send its own. */
+function withRemovals({ filter }: Step, earlier: readonly Step[], skipped: readonly Step[]): Step['filter'] {
+  const headersOf = (step: Step): string[] => {
+    const { name: _, kind, ...fields } = step.filter;
+    const schema = filterSchemas.get(kind);
+    const spec = schema?.spec.safeParse(plain(fields)).data;
+    return schema === undefined || spec === undefined ? [] : forgeableHeadersOf({ schema, spec });
+  };
+  const names = new Set(skipped.flatMap(headersOf));
+  // In the Pipeline of a route, this step skips a Gateway's filters, and another Gateway may have set the same headers.
+  if (names.size === 0 || filter.name === 'other-listener') return filter;
+  for (const name of earlier.flatMap(headersOf)) names.delete(name);
+  const removals = Array.from(names, (name) => ({ requestHeader: { name, value: '' } }));
+  return {
+    ...filter,
+    steps: mappingsIn(filter['steps']).map((one) => ({ ...one, do: [...removals, ...listOf(one['do'])] })),
+  };
+}
+
+/** Returns a step that sets a request header, or removes it if `value` is empty. Returns no step if `header` is undefined. */
+export function setHeader(name: string, header: string | undefined, value: string): Step[] {
+  return header === undefined ? [] : [rewriter(name, [{ do: [{ requestHeader: { name: header, value } }] }])];
 }
 
 export function rewriter(name: string, steps: readonly Mapping[]): Step {

@@ -2,7 +2,7 @@
 
 import { corsOf } from '#operator/dialects/gateway-api/compile/routes/filter-steps.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { type Mapping, mappingOf, mappingsIn, tryJson } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { tlsPolicyOf } from './backend.ts';
 import {
@@ -14,7 +14,8 @@ import {
   withholdCredential,
 } from './conditions.ts';
 import type { Field } from './field.ts';
-import { type Part, rewriter, type Scope, type Section, secretValue, type Step } from './sections.ts';
+import { claimChecks, jwt, oidc } from './logins.ts';
+import { type Part, rewriter, type Scope, type Section, secretValue, setHeader, type Step } from './sections.ts';
 import { mayAttach, targetsIn } from './targets.ts';
 
 export const securitySections: readonly Section[] = [
@@ -153,71 +154,6 @@ function basicAuth(field: Field): Part {
   };
 }
 
-function oidc(field: Field, { spec }: Scope): Part {
-  for (const name of ['authorizationEndpoint', 'tokenEndpoint', 'endSessionEndpoint'])
-    field.at(`provider.${name}`).skip("the endpoint in the issuer's discovery document is used");
-  for (const name of ['cookieNames', 'cookieDomain', 'cookieConfig', 'defaultTokenTTL', 'csrfTokenTTL'])
-    field.at(name).skip('OIDCAdaptor has its own cookies, which are valid for one host');
-  field.at('defaultRefreshTokenTTL').skip('sessions are refreshed for up to 7 days');
-  field.at('denyRedirect').skip('OIDCAdaptor recognises requests of scripts by itself');
-  field.at('refreshToken').accept(true);
-  for (const name of ['passThroughAuthHeader', 'disableTokenEncryption']) field.at(name).accept(false);
-  spec.at('jwt').refuse('a Validator cannot read the tokens of an OIDCAdaptor from its cookies');
-  const filter = {
-    name: 'oidc',
-    kind: 'OIDCAdaptor',
-    clientId: field.at('clientID').text() ?? secretValue(field.at('clientIDRef'), 'client-id'),
-    clientSecret: secretValue(field.at('clientSecret'), 'client-secret'),
-    discovery: field.at('provider.issuer').text()?.replace(/\/?$/, '/.well-known/openid-configuration'),
-    // A path alone gets the scheme and host of each request, as Envoy's placeholders do.
-    redirectURI: (field.at('redirectURL').text() ?? '/oauth2/callback').replace(/^[^/]+\/\/%REQ\(:authority\)%/i, ''),
-    logoutPath: field.at('logoutPath').text() ?? '/logout',
-    scopes: [...new Set(['openid', ...(field.at('scopes').list() ?? [])])],
-  };
-  const header = field.at('forwardAccessToken').flag() ? 'Authorization' : undefined;
-  return { steps: [{ filter }, ...setHeader('access-token', header, `Bearer ${headerVariable('X-Access-Token')}`)] };
-}
-
-function jwt(field: Field): Part {
-  for (const name of ['optional', 'failOpen']) field.at(name).accept(false);
-  const provider = field.at('providers').first();
-  const filter = { name: 'jwt', kind: 'Validator', jwt: tokenCheck(provider) };
-  const pairs = provider
-    .at('claimToHeaders')
-    .items()
-    .map((one) => [one.at('header').text() ?? '', one.at('claim').text()] as const);
-  if (pairs.length === 0) return { steps: [{ filter }] };
-  if (new Set(pairs.map(([header]) => header.toLowerCase())).size < pairs.length)
-    provider.at('claimToHeaders').refuse('a header can hold only one claim');
-  return {
-    steps: [{ filter: { ...filter, claimHeaders: Object.fromEntries(pairs) } }],
-    difference: 'a claim that is a list is sent with commas between its items, and an object as JSON, without base64',
-  };
-}
-
-function tokenCheck(provider: Field): Mapping {
-  provider.at('name').text();
-  provider.at('recomputeRoute').accept(false);
-  provider.at('localJWKS.type').accept('Inline');
-  const cache = provider.at('remoteJWKS.cacheDuration');
-  if (!cache.accept('300s', '5m')) cache.skip('keys are fetched every 5 minutes');
-  const inline = provider.at('localJWKS.inline');
-  const keys = mappingsIn(mappingOf(tryJson(inline.text() ?? ''))['keys']);
-  if (keys.length === 0 || keys.some((key) => 'k' in key || 'd' in key))
-    inline.refuse('it is not a set of public keys, so it is not printed; use a Secret');
-  const cookies = provider.at('extractFrom.cookies');
-  const [cookieName, ...others] = cookies.list() ?? [];
-  if (others.length > 0) cookies.refuse('only one cookie can be read');
-  return {
-    issuer: provider.at('issuer').text(),
-    audiences: provider.at('audiences').list(),
-    jwksUrl: provider.at('remoteJWKS.uri').text(),
-    jwks: inline.text(),
-    cookieName,
-    clockTolerance: '60s',
-  };
-}
-
 function authorization(field: Field, scope: Scope): Part {
   const actions = { Allow: { result: '' }, Deny: { respond: { status: 403 } } };
   field.accept({});
@@ -244,33 +180,4 @@ function conditionsOf(rule: Field, scope: Scope): Mapping[] {
     ...(rule.at('operation.path').isSet ? [pathCondition(rule.at('operation.path'))] : []),
     ...headers.map((one) => ({ value: headerVariableOf(one.at('name')), matches: oneOf(one.at('values')) })),
   ];
-}
-
-/** Several conditions may name the same claim, but a Validator has one condition for each claim, so each gets its own. */
-function claimChecks(principal: Field, { spec }: Scope): Step[] {
-  if (!principal.isSet) return [];
-  const provider = spec.at('jwt.providers').first();
-  principal.at('provider').accept(provider.at('name').value);
-  const check = tokenCheck(provider);
-  if (provider.leaves().some(({ outcome }) => outcome.state === 'refused')) principal.refuse('`jwt` is not converted');
-  const claims = principal.at('claims').items();
-  for (const claim of claims) claim.at('valueType').accept('String', 'StringArray');
-  const scopes = principal.at('scopes').list() ?? [];
-  const required = [
-    ...claims.map((claim) => ({ claims: { [claim.at('name').text() ?? '']: { values: claim.at('values').list() } } })),
-    ...(scopes.length === 0 ? [] : [{ scopes }]),
-  ];
-  const forbidden = { do: [{ respond: { status: 403, reason: 'the token lacks a required claim' } }] };
-  return required.flatMap((one, index): Step[] => {
-    const filter = { name: `claim-${index + 1}`, kind: 'Validator', jwt: { ...check, ...one } };
-    // The step `jwt` has accepted the token, so Envoy sends 403. A Validator only does so for a missing scope.
-    return 'scopes' in one
-      ? [{ filter }]
-      : [{ filter, nextStepRefuses: true }, rewriter(`${filter.name}-missing`, [forbidden])];
-  });
-}
-
-/** Returns a step that sets a request header, or removes it if `value` is empty. Returns no step if `header` is undefined. */
-function setHeader(name: string, header: string | undefined, value: string): Step[] {
-  return header === undefined ? [] : [rewriter(name, [{ do: [{ requestHeader: { name: header, value } }] }])];
 }
