@@ -325,7 +325,7 @@ spec:
                   properties:
                     maxCount:
                       type: integer
-                      description: Maximum number of sessions, connected or not.
+                      description: Maximum number of sessions. Those of absent clients do not count against a clean session.
                       format: int32
                       minimum: 1
                       maximum: 2147483647
@@ -338,7 +338,7 @@ spec:
                     maxExpiry:
                       type: string
                       maxLength: 64
-                      description: How long a persistent session outlives its connection at most.
+                      description: How long a persistent session outlives its connection at most. A lower value also ends stored sessions.
                     maxSubscriptions:
                       type: integer
                       description: Maximum number of subscriptions of each session.

@@ -21,7 +21,7 @@ spec:
       message: set `sessions.maxBytes` to at most 33554432
     - expression: object.?spec.?retained.?maxBytes.orValue(134217728) <= 16777216
       message: set `retained.maxBytes` to at most 16777216
-    # This also bounds the clients, because each has a session.
+    # This also bounds the clients, because each has a session. Clean sessions can add as many again to the stored ones.
     - expression: object.?spec.?sessions.?maxCount.orValue(100000) <= 5000
       message: set `sessions.maxCount` to at most 5000
     - expression: object.?spec.?maxPacketSize.orValue(4194304) <= 262144

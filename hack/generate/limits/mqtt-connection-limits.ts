@@ -41,7 +41,7 @@ export function mqttConnectionRows(count: Format, size: Format): (readonly [stri
       'further messages are refused; `easegress_filter_events_total` with the event `full`',
     ],
     [
-      'clients that wait for the check of their password against `passwordFile`, per proxy',
+      'clients that wait for the check of their password against `passwordFile`, per broker and proxy',
       count(maxWaitingChecks),
       'none',
       'further clients are refused; `easegress_mqtt_connects_refused_total` with the reason `unavailable`',

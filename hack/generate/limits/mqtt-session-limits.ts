@@ -9,7 +9,12 @@ export function mqttSessionRows(count: Format, size: Format): (readonly [string,
   const full =
     '[an absent subscriber misses messages; for a connected one, the publisher is refused](mqtt-broker.md#full-queues)';
   return [
-    ['sessions of an MQTTProxy', count(limits.maxSessions), '`sessions.maxCount`', 'new client ids are refused'],
+    [
+      'sessions of an MQTTProxy',
+      count(limits.maxSessions),
+      '`sessions.maxCount`',
+      '[new persistent sessions are refused](mqtt-broker.md#memory); `easegress_mqtt_sessions_fill_ratio`',
+    ],
     [
       'time that a session outlives its connection',
       `${limits.maxSessionExpirySeconds / 86_400} days`,
@@ -32,7 +37,7 @@ export function mqttSessionRows(count: Format, size: Format): (readonly [string,
       'size of all queues, subscriptions and wills',
       size(limits.maxSessionBytes),
       '`sessions.maxBytes`',
-      '[backlogs stop growing first](mqtt-broker.md#memory); `easegress_mqtt_queued_bytes`',
+      '[backlogs stop growing first](mqtt-broker.md#memory); `easegress_mqtt_session_bytes_fill_ratio`',
     ],
     [
       'retained messages; their size',

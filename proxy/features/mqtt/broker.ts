@@ -4,6 +4,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
 import { Reauthorizer } from '#proxy/common/process/reauthorizer.ts';
+import { PasswordQueue } from './access/passwords.ts';
 import type { Broker, BrokerCounters, BrokerSettings, Client, Incident, PacketHooks, Refusal } from './broker-types.ts';
 import { Connection } from './connection/connection.ts';
 import { ask, type BrokerContext, reportRefusal } from './connection/context.ts';
@@ -37,6 +38,7 @@ export function createBroker(options: BrokerOptions): Broker {
     scheduler: new TurnScheduler(),
     encoder: new PublishEncoder(),
     connectRate: new PacketRateLimiter(),
+    passwordQueue: new PasswordQueue(() => context.settings.passwords),
     links: new Map(),
     wills: new Map(),
   };

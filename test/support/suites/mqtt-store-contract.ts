@@ -2,9 +2,11 @@
 // To show that a message does not arrive, a test publishes a later one and waits for that.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { steadyNow } from '#proxy/features/mqtt/store/steady-clock.ts';
 import { DEFAULT_STORE_LIMITS, type Message, type Store, type StoreOptions } from '#proxy/features/mqtt/store/store.ts';
 import { message, StoreClient } from './mqtt-store-client.ts';
 import { absentSubscribers } from './mqtt-store-absent.ts';
+import { sharedBudget } from './mqtt-store-budget.ts';
 import { forbiddenTopics } from './mqtt-store-forbidden.ts';
 import type { Start } from './mqtt-store-world.ts';
 
@@ -18,31 +20,34 @@ interface Time {
 }
 
 const realTime: Time = {
-  now: () => Date.now(),
+  now: steadyNow,
   advance: (ms) => new Promise((resolve) => void setTimeout(resolve, ms)),
 };
 const soon = { interval: 5, timeout: 10_000 };
 
 export function describeStore(name: string, create: CreateStore, time: Time = realTime): void {
-  const start: Start = async (limits) => {
+  const start: Start = async (changes) => {
     const wills: Message[] = [];
     const willOwners: unknown[] = [];
     const drops: Record<string, number> = {};
     const fullQueues = new Set<string>();
     const forbidden = new Set<string>();
+    const limits = { ...DEFAULT_STORE_LIMITS, ...changes };
     const store = await create({
-      limits: { ...DEFAULT_STORE_LIMITS, ...limits },
+      limits,
       onWill(will, owner) {
         wills.push(will);
         willOwners.push(owner);
       },
       onDrop: (reason, count) => void (drops[reason] = (drops[reason] ?? 0) + count),
-      onFullQueue: (clientId, outcome) => void fullQueues.add(`${outcome} ${clientId}`),
+      onFullQueue: ({ clientId, outcome, limit }) =>
+        void fullQueues.add(`${outcome} ${clientId}${limit === 'budget' ? ' for the budget' : ''}`),
       mayRead: ({ username }, topic) => !forbidden.has(`${username} ${topic}`),
     });
     onTestFinished(async () => store[Symbol.asyncDispose]());
     return {
       store,
+      limits,
       wills,
       willOwners,
       drops,
@@ -62,6 +67,7 @@ export function describeStore(name: string, create: CreateStore, time: Time = re
     };
   };
   describe(`${name}: absent subscribers`, () => absentSubscribers(start));
+  describe(`${name}: the shared budget`, () => sharedBudget(start));
   describe(`${name}: forbidden topics`, () => forbiddenTopics(start));
   describe(`${name}: routing`, () => routing(start));
   describe(`${name}: delivery`, () => delivery(start));

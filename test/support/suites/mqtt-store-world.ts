@@ -7,6 +7,7 @@ export type Start = (limits?: Partial<StoreLimits>) => Promise<World>;
 
 interface World {
   readonly store: Store;
+  readonly limits: StoreLimits;
   readonly wills: Message[];
   readonly willOwners: unknown[];
   readonly drops: Record<string, number>;

@@ -59,9 +59,15 @@ const size = (description: string, mebibytes: number) =>
 
 const sessionsSchema = z
   .strictObject({
-    maxCount: integer('Maximum number of sessions, connected or not.', 1, max).default(100_000),
+    maxCount: integer(
+      'Maximum number of sessions. Those of absent clients do not count against a clean session.',
+      1,
+      max,
+    ).default(100_000),
     maxBytes: size('Maximum size of the queues, subscriptions and wills of all sessions.', 128),
-    maxExpiry: durationField('How long a persistent session outlives its connection at most.')
+    maxExpiry: durationField(
+      'How long a persistent session outlives its connection at most. A lower value also ends stored sessions.',
+    )
       .refine((written) => (parseDuration(written) ?? 0) <= max * 1000, { error: 'a duration of at most 68 years' })
       .default('168h'),
     maxSubscriptions: integer('Maximum number of subscriptions of each session.', 1, max).default(10_000),

@@ -1,37 +1,100 @@
 // Checks the passwords of clients against a password file of mosquitto. Hashes run on Node's thread pool, one at a time, so that a
-// flood of clients neither blocks the broker nor takes the threads that resolve names and read files.
+// flood of clients neither blocks the broker nor takes the threads that resolve names and read files. The brokers of a
+// proxy get equal shares of that time.
 
 import { argon2, createHash, pbkdf2, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { PasswordFile, PasswordHash } from '#proxy/common/contract/mosquitto-files.ts';
 
-/** The maximum number of clients that wait for a password check, over all brokers of a proxy. */
+/** The maximum number of clients of one broker that wait for a password check. */
 export const maxWaitingChecks = 10_000;
-
-let waiting = 0;
-let turn: Promise<unknown> = Promise.resolve();
-
 /**
- * Resolves to the user's entry if the password is right. If `connection` closes while the check is queued, no hash is
- * computed.
+ * Once a client has waited this long, the newest go first. In the order of arrival, every client of a long queue would
+ * give up shortly before its turn, and come back to the end of the queue.
  */
-export async function checkPassword(
-  users: PasswordFile['users'],
-  { username, password }: { readonly username: string; readonly password: Buffer | undefined },
-  connection: { readonly closed: boolean },
-): Promise<PasswordHash | 'wrong' | 'busy'> {
+export const longWaitMs = 500;
+
+/** The user's entry if the password is right. */
+type Outcome = PasswordHash | 'wrong' | 'busy' | 'hasLeft';
+
+interface Credentials {
+  readonly username: string;
+  readonly password: Buffer;
+}
+
+interface Check extends Credentials {
+  readonly connection: { readonly closed: boolean };
+  readonly since: number;
+  readonly resolve: (outcome: Outcome | Promise<Outcome>) => void;
+}
+
+/** The queues that have a client waiting or being checked, with the milliseconds that each has used. */
+const turns = new Map<PasswordQueue, number>();
+
+/** The clients of one broker that wait for their check, oldest first. */
+export class PasswordQueue {
+  readonly #users: () => PasswordFile['users'] | undefined;
+  #waiting: Check[] = [];
+
+  /** `users` returns the current file, which may change while a client waits. */
+  constructor(users: () => PasswordFile['users'] | undefined) {
+    this.#users = users;
+  }
+
+  /** If `connection` closes while the check is queued, no hash is computed. */
+  check(credentials: Credentials, connection: Check['connection']): Promise<Outcome> {
+    if (this.#waiting.length >= maxWaitingChecks) this.#waiting = this.#waiting.filter((check) => !dropIfLeft(check));
+    if (this.#waiting.length >= maxWaitingChecks) return Promise.resolve('busy');
+    const { promise, resolve } = Promise.withResolvers<Outcome>();
+    this.#waiting.push({ ...credentials, connection, since: performance.now(), resolve });
+    if (turns.has(this)) return promise;
+    const isIdle = turns.size === 0;
+    turns.set(this, isIdle ? 0 : Math.min(...turns.values()));
+    if (isIdle) void takeTurns();
+    return promise;
+  }
+
+  /** Starts the next check. Returns undefined if no client waits. */
+  startNext(): Promise<Outcome> | undefined {
+    for (let oldest; (oldest = this.#waiting[0]);) {
+      const isLong = !oldest.connection.closed && performance.now() - oldest.since > longWaitMs;
+      const next = (isLong ? this.#waiting.pop() : this.#waiting.shift()) ?? oldest;
+      if (dropIfLeft(next)) continue;
+      const outcome = verify(this.#users(), next);
+      next.resolve(outcome);
+      return outcome;
+    }
+    return undefined;
+  }
+}
+
+async function takeTurns(): Promise<void> {
+  while (turns.size > 0) {
+    const [queue, usedMs] = [...turns].reduce((least, other) => (other[1] < least[1] ? other : least));
+    const startedAt = performance.now();
+    const check = queue.startNext();
+    if (check === undefined) turns.delete(queue);
+    else {
+      // The client's admission reports a failure.
+      await check.catch(() => undefined);
+      turns.set(queue, usedMs + performance.now() - startedAt);
+    }
+  }
+}
+
+function dropIfLeft({ connection, resolve }: Check): boolean {
+  if (connection.closed) resolve('hasLeft');
+  return connection.closed;
+}
+
+async function verify(users: PasswordFile['users'] | undefined, { username, password }: Credentials): Promise<Outcome> {
+  // The client was not refused, but the broker has other settings now, so it should try again.
+  if (users === undefined) return 'busy';
   const entry = users.get(username);
   // An unknown user is checked against another user's hash, so that the time of a refusal does not reveal which users
   // exist.
   const compared = entry ?? users.values().next().value;
-  if (compared === undefined || password === undefined) return 'wrong';
-  if (waiting >= maxWaitingChecks) return 'busy';
-  waiting++;
-  const check = turn
-    .then(async () => !connection.closed && (await matches(password, compared)))
-    .finally(() => waiting--);
-  turn = check.catch(() => undefined);
-  const isRight = await check;
+  const isRight = compared !== undefined && (await matches(password, compared));
   return isRight && entry !== undefined ? entry : 'wrong';
 }
 

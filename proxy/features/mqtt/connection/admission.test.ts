@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { readPasswordFile } from '#proxy/common/contract/mosquitto-files.ts';
 import { maxUnspread } from '#proxy/common/process/reauthorizer.ts';
 import { passwordLine } from '#test/support/clients/mqtt-access.ts';
-import { Device, peer, slowHook, start } from '#test/support/clients/mqtt-device.ts';
+import { Device, message, peer, slowHook, start } from '#test/support/clients/mqtt-device.ts';
 import { until } from '#test/support/until.ts';
 import { defaultBrokerSettings } from '../broker-settings.ts';
 import type { Broker, BrokerSettings, PacketHooks } from '../broker-types.ts';
@@ -89,5 +89,41 @@ describe('a connected client', () => {
     configure(broker, [{ passwords: new Map() }]);
     hook.answers[0]?.(undefined);
     expect((await device.send()).at(-1)).toMatchObject({ reasonCode: 0x87 });
+  });
+});
+
+describe('a client that closes before its admission', () => {
+  const hello = { cmd: 'connect', protocolVersion: 5, clientId: 'a', ...ada } as const;
+
+  it.each(['password', 'pipeline'])('takes no session over if it leaves while it waits for its %s', async (wait) => {
+    const { broker } = start({ passwords });
+    const live = await loggedIn(broker, 'a');
+    const hook = slowHook();
+    configure(broker, [{ passwords }, wait === 'pipeline' ? { connect: hook.publish } : {}]);
+    const late = new Device(broker);
+    late.stream.push(late.encode(hello));
+    if (wait === 'pipeline') await until('the pipeline runs', () => hook.answers.length > 0);
+    late.stream.push(null);
+    late.stream.read(0);
+    await late.send();
+    hook.answers[0]?.(undefined);
+    configure(broker, [{ passwords }]);
+    await loggedIn(broker, 'next');
+    expect({ live: live.closed, late: late.closed, connects: broker.counters.connects }).toEqual({
+      live: false,
+      late: true,
+      connects: 2,
+    });
+  });
+
+  it.each(['together', 'apart'])('is served if it has sent a message, with both packets %s', async (how) => {
+    const { broker } = start({ passwords });
+    const reader = await loggedIn(broker, 'reader');
+    await reader.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: 't', qos: 0 }] });
+    const sensor = new Device(broker);
+    const packets = [sensor.encode(hello), sensor.encode(message(0))];
+    for (const chunk of how === 'apart' ? packets : [Buffer.concat(packets)]) sensor.stream.push(chunk);
+    sensor.stream.push(null);
+    await expect.poll(() => reader.send()).toMatchObject([{ cmd: 'publish', topic: 't' }]);
   });
 });

@@ -3,7 +3,6 @@
 import { randomUUID } from 'node:crypto';
 
 import type { Revocation } from '#proxy/common/process/reauthorizer.ts';
-import { checkPassword } from '../access/passwords.ts';
 import type { BrokerCounters, Client, Peer, Refusal } from '../broker-types.ts';
 import type { OpenRequest, Receiver, Session, Will } from '../store/store.ts';
 import { code } from '../wire/codes.ts';
@@ -72,10 +71,10 @@ export async function admit(
   }
   const isVouchedFor = broker.hooks.connect !== undefined || peer.certificate !== undefined;
   let login: Login = { username, hash: undefined, isCertified: certified !== undefined, isVouchedFor };
-  const { passwords } = broker.settings;
-  if (passwords && username !== undefined && !login.isCertified) {
-    const entry = await checkPassword(passwords, { username, password: connect.password }, receiver);
-    if (receiver.closed) return undefined;
+  const { password, cleanStart, will } = connect;
+  if (broker.settings.passwords && username !== undefined && !login.isCertified) {
+    const entry = password ? await broker.passwordQueue.check({ username, password }, receiver) : 'wrong';
+    if (entry === 'hasLeft' || receiver.closed) return undefined;
     if (entry === 'busy') return settle(refused('unavailable', 'Too many passwords are waiting to be checked.'));
     // mosquitto also answers "not authorized", not "bad user name or password".
     if (entry === 'wrong') return settle(refused('notAuthorized', 'The user is unknown or the password is wrong.'));
@@ -95,10 +94,9 @@ export async function admit(
   };
   const hook = broker.hooks.connect;
   if (hook) {
-    const { password, cleanStart, will } = connect;
     const verdict = await ask(broker, () => hook(client, { password, cleanStart, ...(will && { will }) }));
     if (verdict?.kind === 'refuse') return settle(refused(verdict.reason));
-    // A connection that has timed out must not take the session from a later one.
+    // A connection that has closed must not take the session from a later one.
     if (receiver.closed) return undefined;
   }
   const { maxConnections } = broker.settings;
@@ -115,8 +113,10 @@ export async function admit(
   try {
     const answer = broker.store.open(request, receiver);
     const session = answer instanceof Promise ? await answer.catch(() => undefined) : answer;
+    if (session === 'hasLeft') return undefined;
     if (session === undefined) outcome = refused('unavailable', 'The session store is unavailable.');
-    else if (session === 'quotaExceeded') outcome = refused(session, 'The broker has reached its limit of sessions.');
+    else if (session === 'quotaExceeded')
+      outcome = refused(session, 'The broker has reached `sessions.maxCount` or `sessions.maxBytes`.');
     else if (session === 'ofAnotherUser') outcome = invalidId('The client id belongs to a session of another user.');
     else outcome = { kind: 'admitted', client, session, login };
   } finally {

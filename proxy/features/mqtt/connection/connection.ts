@@ -81,7 +81,8 @@ export class Connection implements Receiver {
     this.#outbox = new PacketWriter(stream, broker.scheduler, this);
     const onEnd = (): void => {
       this.#inputEnded = true;
-      this.read();
+      if (this.#hasLeft) this.close('connectionLost');
+      else this.read();
     };
     stream.on('data', (chunk: Buffer) => this.#onData(chunk));
     stream.on('end', onEnd).on('error', onEnd).on('close', onEnd);
@@ -223,6 +224,11 @@ export class Connection implements Receiver {
     this.close('administrative', ends === 'spread' ? code.serverBusy : code.notAuthorized, reason);
   }
 
+  /** The client has closed before its admission. One that has sent more than CONNECT still has those packets served. */
+  get #hasLeft(): boolean {
+    return this.#inputEnded && !this.#link && this.#inbox.unread === 0;
+  }
+
   #onData(chunk: Buffer): void {
     if (this.closed) return;
     if (this.#link) this.#since = performance.now();
@@ -315,6 +321,7 @@ export class Connection implements Receiver {
   #connect(bytes: number): void {
     const version = (this.#version = decodeVersion(this.#inbox));
     const connect = decodeConnect(this.#inbox, version);
+    if (this.#hasLeft) return this.close('connectionLost');
     this.#bridge = connect.bridge;
     this.#maxSendBytes = Math.min(connect.properties.maximumPacketSize ?? largestPacket, largestPacket);
     const applicant = { connect, version, peer: this.#peer, bytes, receiver: this };
@@ -339,7 +346,8 @@ export class Connection implements Receiver {
     }
     const { client, session } = outcome;
     if (this.closed) {
-      session.close({ publishWill: false });
+      // The store had already given the session to this client, so its departure counts as a lost connection.
+      session.close({ publishWill: this.#inputEnded });
       return;
     }
     this.#link = { broker, client, session, settings, outbox: this.#outbox, connection: this };

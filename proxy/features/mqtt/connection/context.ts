@@ -1,5 +1,6 @@
 // What the parts of a connection share with each other and with their broker.
 
+import type { PasswordQueue } from '../access/passwords.ts';
 import type {
   BrokerCounters,
   BrokerSettings,
@@ -11,6 +12,7 @@ import type {
   Refusal,
   Verdict,
 } from '../broker-types.ts';
+import { steadyNow } from '../store/steady-clock.ts';
 import type { Answer, Message, Session, Store } from '../store/store.ts';
 import { code } from '../wire/codes.ts';
 import type { PublishEncoder } from '../wire/encode-publish.ts';
@@ -31,6 +33,7 @@ export interface BrokerContext {
   readonly scheduler: TurnScheduler;
   readonly encoder: PublishEncoder;
   readonly connectRate: PacketRateLimiter;
+  readonly passwordQueue: PasswordQueue;
   /** The admitted connections by client id. */
   readonly links: Map<string, Link>;
   /** Wills that are due and not stored yet, by client id. The promises never reject. */
@@ -110,7 +113,7 @@ export function toMessage({ topic, payload, qos, retain, properties }: Publicati
     payload,
     qos,
     retain,
-    expiresAt: messageExpiryInterval === undefined ? undefined : Date.now() + messageExpiryInterval * 1000,
+    expiresAt: messageExpiryInterval === undefined ? undefined : steadyNow() + messageExpiryInterval * 1000,
     properties: Object.keys(forwarded).length === 0 ? undefined : forwarded,
   };
 }

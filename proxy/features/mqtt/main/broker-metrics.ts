@@ -29,6 +29,16 @@ const families: readonly Family[] = [
   ['easegress_mqtt_sent_bytes_total', 'Bytes to MQTT clients.', (one) => one.sentBytes],
   ['easegress_mqtt_throttled_total', 'Times that clientPublishLimit paused a client.', (one) => one.throttled],
   ['easegress_mqtt_sessions', 'MQTT sessions in the store, with or without a connection.', (one) => one.sessions],
+  [
+    'easegress_mqtt_sessions_fill_ratio',
+    'MQTT sessions as a fraction of sessions.maxCount.',
+    (one) => one.sessions / one.limits.maxSessions,
+  ],
+  [
+    'easegress_mqtt_session_bytes_fill_ratio',
+    'Size of all queues, subscriptions and wills as a fraction of sessions.maxBytes.',
+    (one) => one.sessionBytes / one.limits.maxSessionBytes,
+  ],
   ['easegress_mqtt_subscriptions', 'Subscriptions of all sessions in the store.', (one) => one.subscriptions],
   [
     'easegress_mqtt_queued_messages',

@@ -93,7 +93,7 @@ function manualProxy(text = releasedScript, node: string = randomUUID()) {
     const reply = await valkey.command('EVAL', text, 1, key('state'), batch, ...bodies.map(String));
     const [outcome = '', ...parcels] = reply as string[];
     for (const parcel of parcels)
-      texts.push(...decodeParcel(Buffer.from(parcel)).messages.map((one) => String(one.payload)));
+      texts.push(...decodeParcel(Buffer.from(parcel), 0).messages.map((one) => String(one.payload)));
     const { results } = JSON.parse(outcome) as { results: unknown[] };
     expect(results).toHaveLength(operations.length);
     return results;

@@ -4,10 +4,12 @@
 import type {
   DropReason,
   EndReason,
+  FullQueue,
   Message,
   MessageProperties,
   PublishResult,
   QoS,
+  SessionSize,
   SessionSummary,
   StoreStats,
 } from '../store/store.ts';
@@ -43,6 +45,10 @@ export interface Results {
   readonly terminate: boolean;
   /** The client ids that contain a given string, among the next thousand ids. */
   readonly list: { readonly ids?: readonly string[]; readonly after?: string };
+  /** The largest among the next thousand sessions. */
+  readonly sizes: { readonly sizes?: readonly SessionSize[]; readonly after?: string };
+  /** `cursor` is set if there are more stored sessions. */
+  readonly capExpiry: { readonly cursor?: string };
   readonly slice: { readonly ids?: readonly string[]; readonly total: number };
   /** `cursor` is set if the session has more subscriptions. */
   readonly summary: Omit<SessionSummary, 'subscriptions'> & Partial<SessionSummary> & { readonly cursor?: string };
@@ -63,10 +69,10 @@ export interface Outcome {
   /** Shorter than the batch if the script stopped early. */
   readonly results: readonly unknown[];
   readonly drops: Partial<Record<DropReason, number>>;
-  /** A session whose full queue has refused a message. */
-  readonly fullQueue?: string;
-  /** Some of the sessions that have missed a message under `skipsAbsent`. */
-  readonly missedBy?: readonly string[];
+  /** Some of the sessions that had no room for a message. */
+  readonly fullQueues?: readonly FullQueue[];
+  /** The store's time (lua/clock.ts). */
+  readonly now: number;
   /** An operation has left work for the next `tick`. */
   readonly unfinished: boolean;
 }
@@ -108,6 +114,11 @@ type MessageHead = Omit<Message, 'payload' | 'properties'> & {
 
 const NEWLINE = 10;
 
+/** The message with its expiry on a clock that is `lead` milliseconds ahead. */
+export function onOtherClock(message: Message, lead: number): Message {
+  return message.expiresAt === undefined ? message : { ...message, expiresAt: message.expiresAt + lead };
+}
+
 /** A line of JSON, followed by the payload. */
 export function encodeMessage({ topic, qos, retain, expiresAt, properties, payload }: Message): Buffer {
   const rest = properties && { ...properties, correlationData: properties.correlationData?.toString('base64') };
@@ -120,14 +131,18 @@ export function routingOf({ topic, qos, retain, expiresAt, payload, due }: Messa
   return { topic: topic.toWellFormed(), qos, retain, expiresAt, due, empty: payload.length === 0 };
 }
 
-export function decodeParcel(bytes: Buffer): Parcel {
+/** `lead` is that of the store's time over the steady clock. */
+export function decodeParcel(bytes: Buffer, lead: number): Parcel {
   let at = bytes.indexOf(NEWLINE) + 1;
   // The cast is safe because the script wrote this JSON and has checked the format version.
   const { events, sizes = [] } = JSON.parse(bytes.toString('utf8', 0, at)) as {
     readonly events: readonly StoreEvent[];
     readonly sizes?: readonly number[];
   };
-  return { events, messages: sizes.map((size) => decodeMessage(bytes.subarray(at, (at += size)))) };
+  return {
+    events,
+    messages: sizes.map((size) => onOtherClock(decodeMessage(bytes.subarray(at, (at += size))), -lead)),
+  };
 }
 
 function decodeMessage(bytes: Buffer): Message {

@@ -10,14 +10,18 @@ import type { Redis } from 'ioredis';
 import { repeatContained } from '#proxy/common/process/clock.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
+import { steadyNow } from '../store/steady-clock.ts';
 import type { StoreLimits } from '../store/store.ts';
 import { createClient, type Policy, type RedisServer } from './client.ts';
 import { decodeParcel, NODE_PREFIX, type Outcome, type Parcel, type Results } from './protocol.ts';
+import type { StoreClock } from './store-clock.ts';
 
 /** Other proxies consider a proxy dead when it has been silent for this long. */
 const LEASE_MS = 10_000;
 const REPLY_TIMEOUT_MS = 5000;
 const TICK_MS = 500;
+/** Keeps load balancers and firewalls from closing the connection for wake-ups, which may have no other traffic. */
+const PING_MS = 5000;
 const BATCH_OPERATIONS = 500;
 const BATCH_BYTES = 1024 * 1024;
 /** Above this, messages are refused until the server has caught up. */
@@ -31,9 +35,10 @@ export interface RedisConnectionOptions {
   readonly policy: Policy;
   readonly prefix: string;
   readonly script: string;
+  readonly clock: StoreClock;
   readonly limits: () => StoreLimits;
   readonly onParcel: (parcel: Parcel) => void;
-  readonly onLosses: (losses: Pick<Outcome, 'drops' | 'fullQueue' | 'missedBy'>) => void;
+  readonly onLosses: (losses: Pick<Outcome, 'drops' | 'fullQueues'>) => void;
   readonly onTick: (tick: Results['tick']) => void;
   readonly onEviction: (policy: string) => void;
   readonly onFailure: (error: Error) => void;
@@ -41,6 +46,8 @@ export interface RedisConnectionOptions {
 
 interface Waiting {
   readonly operation: object;
+  /** If this is true when the operation's turn comes, the operation does not run, and its result is `false`. */
+  readonly isCancelled: (() => boolean) | undefined;
   readonly body: Buffer | undefined;
   readonly resolve: (result: never) => void;
   readonly reject: (error: Error) => void;
@@ -63,6 +70,8 @@ export class RedisConnection {
   #woken = false;
   /** Counted in ticks, so that a pause of this process does not look like a silent server. */
   #silentMs = 0;
+  /** Counted in ticks from the reply to the last PING. Undefined while a reply is awaited. */
+  #sincePingMs: number | undefined;
   #failure: Error | undefined;
 
   constructor(options: RedisConnectionOptions) {
@@ -86,10 +95,15 @@ export class RedisConnection {
   }
 
   /** Rejects if the connection fails first. */
-  run<Kind extends keyof Results>(kind: Kind, fields: object, body?: Buffer): Promise<Results[Kind] | false> {
+  run<Kind extends keyof Results>(
+    kind: Kind,
+    fields: object,
+    body?: Buffer,
+    isCancelled?: () => boolean,
+  ): Promise<Results[Kind] | false> {
     if (this.#failure) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ operation: { ...fields, kind }, body, resolve, reject });
+      this.#waiting.push({ operation: { ...fields, kind }, body, isCancelled, resolve, reject });
       this.#waitingBytes += OPERATION_BYTES + (body?.length ?? 0);
       this.#schedule();
     });
@@ -119,6 +133,7 @@ export class RedisConnection {
   async #connect(): Promise<void> {
     await Promise.all([this.#commands.connect(), this.#wakeUps.connect()]);
     await this.#wakeUps.subscribe(`${this.#options.prefix}wake:${this.node}`);
+    this.#sincePingMs = 0;
     // Some accounts may not run INFO, and the store works without it.
     const memory = await this.#commands.info('memory').catch(() => '');
     const eviction = /^maxmemory_policy:(allkeys\S+)/m.exec(memory)?.[1];
@@ -132,6 +147,14 @@ export class RedisConnection {
     this.#silentMs += TICK_MS;
     if (this.#silentMs > REPLY_TIMEOUT_MS) this.#fail(new Error(`no answer within ${REPLY_TIMEOUT_MS / 1000} s`));
     else this.#sweep();
+    if (this.#sincePingMs !== undefined && (this.#sincePingMs += TICK_MS) >= PING_MS) void this.#ping();
+  }
+
+  /** An error reply also counts as traffic, and a closed connection is reported by its own event. */
+  async #ping(): Promise<void> {
+    this.#sincePingMs = undefined;
+    await this.#wakeUps.ping().catch(() => {});
+    this.#sincePingMs = 0;
   }
 
   #sweep(): void {
@@ -154,14 +177,17 @@ export class RedisConnection {
 
   async #exchange(): Promise<void> {
     this.#woken = false;
+    const { clock } = this.#options;
+    const sentAt = steadyNow();
     const [head, ...parcels] = await this.#evaluate(this.#nextBatch());
     if (this.#failure) return;
     this.#joined = true;
     this.#silentMs = 0;
     // The cast is safe because the script wrote this JSON.
-    const { results, unfinished, ...losses } = JSON.parse(String(head)) as Outcome;
+    const { results, unfinished, now, ...losses } = JSON.parse(String(head)) as Outcome;
+    clock.observe(now, sentAt);
     // Events go first: a connection that has lost its session must be closed before it can acknowledge anything.
-    for (const parcel of parcels) this.#options.onParcel(decodeParcel(parcel));
+    for (const parcel of parcels) this.#options.onParcel(decodeParcel(parcel, clock.lead));
     this.#options.onLosses(losses);
     const done = this.#waiting.splice(0, Array.isArray(results) ? results.length : 0);
     for (const [at, { resolve, body }] of done.entries()) {
@@ -178,14 +204,16 @@ export class RedisConnection {
     const operations: object[] = [];
     const bodies: Buffer[] = [];
     let bytes = 0;
-    for (const { operation, body } of this.#waiting) {
+    for (const { operation, body, isCancelled } of this.#waiting) {
+      if (isCancelled?.() === true) operations.push({ kind: 'wait' });
       // Lua counts from 1, and the first argument is the batch itself.
-      operations.push(body === undefined ? operation : { ...operation, body: bodies.push(body) + 1 });
+      else operations.push(body === undefined ? operation : { ...operation, body: bodies.push(body) + 1 });
       bytes += body?.length ?? 0;
       if (operations.length === BATCH_OPERATIONS || bytes > BATCH_BYTES) break;
     }
     const membership = { node: this.node, leaseMs: LEASE_MS, joining: !this.#joined, leaving: this.#leaving };
-    return [JSON.stringify({ ...membership, limits: this.#options.limits(), operations }), ...bodies];
+    const { clock, limits } = this.#options;
+    return [JSON.stringify({ ...membership, now: clock.expected, limits: limits(), operations }), ...bodies];
   }
 
   async #evaluate(batch: readonly (string | Buffer)[]): Promise<Buffer[]> {

@@ -13,9 +13,18 @@ import type {
   StoreOptions,
   Subscription,
 } from '../store/store.ts';
+import { steadyNow } from '../store/steady-clock.ts';
 import { splitShared } from '#proxy/common/primitives/mqtt-topics.ts';
 import type { RedisConnection } from './redis-connection.ts';
-import { encodeMessage, type HeldPage, type RetainedSearch, type Results, routingOf } from './protocol.ts';
+import {
+  encodeMessage,
+  type HeldPage,
+  onOtherClock,
+  type RetainedSearch,
+  type Results,
+  routingOf,
+} from './protocol.ts';
+import type { StoreClock } from './store-clock.ts';
 
 /** QoS 0 messages are dropped above this. The script bounds the others. */
 const MAX_UNSENT_BYTES = 4 * 1024 * 1024;
@@ -25,6 +34,7 @@ const DELIVERY_BYTES = 256;
 export interface SessionHome {
   /** Total bytes that all sessions hold because their sockets have not accepted them yet. */
   unsentBytes: number;
+  readonly clock: StoreClock;
   readonly limits: () => StoreLimits;
   readonly onDrop: StoreOptions['onDrop'];
   readonly mayRead: StoreOptions['mayRead'];
@@ -123,7 +133,8 @@ export class RedisSession implements Session {
 
   async publish(message: Message, packetId?: number): Promise<PublishResult> {
     if (this.#at.redis.congested) return 'quotaExceeded';
-    const result = await this.#run('publish', { ...routingOf(message), packetId }, encodeMessage(message));
+    const stored = onOtherClock(message, this.#at.home.clock.lead);
+    const result = await this.#run('publish', { ...routingOf(stored), packetId }, encodeMessage(stored));
     if (result === false || result === 'quotaExceeded') return 'quotaExceeded';
     if (packetId !== undefined) (this.#held ??= new Set()).add(packetId);
     return result;
@@ -222,7 +233,7 @@ export class RedisSession implements Session {
     const packetId = idOf(item);
     if (packetId > 0) (this.#unacknowledged ??= new Set()).add(packetId);
     if (typeof item === 'number') return receiver.sendRelease(item);
-    const isExpired = !item.dup && (item.message.expiresAt ?? Infinity) <= Date.now();
+    const isExpired = !item.dup && (item.message.expiresAt ?? Infinity) <= steadyNow();
     if (home.mayRead?.(reader, item.message.topic) !== false) {
       if (!isExpired && receiver.send(item)) return;
       home.onDrop(isExpired ? 'expired' : 'tooLarge', 1);

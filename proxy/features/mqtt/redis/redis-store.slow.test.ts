@@ -2,14 +2,16 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Outbound } from '#proxy/common/process/outbound.ts';
+import { steadyNow } from '../store/steady-clock.ts';
 import { DEFAULT_STORE_LIMITS, type Message } from '../store/store.ts';
 import { openRedisStore, type RedisStoreOptions } from './redis-store.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { allowAll, clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { message, StoreClient } from '#test/support/suites/mqtt-store-client.ts';
 import { describeStore } from '#test/support/suites/mqtt-store-contract.ts';
+import { until } from '#test/support/until.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { startValkey, valkeyIsMissing, type ValkeyServer } from '#test/support/servers/valkey-server.ts';
@@ -182,6 +184,54 @@ suite(`two proxies${missing}`, () => {
     expect([deaf.deliveries.length, dropped, reader.deliveries.length]).toEqual([3, 2, 5]);
   });
 
+  it('a client that has left while it waited for the store takes no session over', async () => {
+    const device = await StoreClient.open(proxy(), 'device');
+    const late = Object.assign(new StoreClient(), { closed: false });
+    const opening = proxy().open({ clientId: 'device', cleanStart: true, expirySeconds: 0, receiveMaximum: 1 }, late);
+    late.closed = true;
+    expect(await opening).toBe('hasLeft');
+    expect({ subscribed: await device.subscribe('t'), ended: device.ended }).toEqual({
+      subscribed: true,
+      ended: undefined,
+    });
+  });
+
+  it.each([30, -30, 8 * 86_400])(
+    "leases, wills and expiry are unaffected when the server's clock steps by %i s",
+    async (step) => {
+      const stepped = `local time = redis.call('TIME'); time[1] = time[1] + (redis.call('GET', prefix .. 'step') or 0)`;
+      const wrapScript = (script: string): string => script.replace(`local time = redis.call('TIME')`, stepped);
+      const object = `${objectName()}${step}`;
+      const [a, b] = [proxy({ object, wrapScript }), proxy({ object, wrapScript })];
+      const staying = [await StoreClient.open(a, 'a', { will }), await StoreClient.open(b, 'b', { will })];
+      for (const [clientId, delaySeconds] of Object.entries({ soon: 1, late: 25 })) {
+        const client = await StoreClient.open(a, clientId, { will: { ...will, delaySeconds }, expirySeconds: 25 });
+        await client.subscribe('t');
+        client.session.close({ publishWill: true });
+      }
+      await a.publish(message('t', 'brief', { expiresAt: steadyNow() + 500 }));
+      await a.publish(message('t', 'lasting', { expiresAt: steadyNow() + 25_000 }));
+      await valkey.command('SET', `easegress:mqtt:{${object}}:step`, step);
+      await expect.poll(() => [...a.wills, ...b.wills], { timeout: 15_000 }).toEqual(['soon undefined gone']);
+      // A proxy that starts now must use the same time.
+      const back = await StoreClient.open(proxy({ object, wrapScript }), 'late');
+      await back.gets('lasting');
+      expect((back.deliveries[0]?.message.expiresAt ?? 0) - steadyNow()).toSatisfy((left) => left > 0 && left < 25_000);
+      for (const client of staying) expect(await client.subscribe('t')).toBe(true);
+    },
+  );
+
+  it('a proxy that starts with a lower expiry applies it to sessions that were stored before', async () => {
+    const former = proxy();
+    const clients = await Promise.all(
+      Array.from({ length: 1500 }, (_, index) => StoreClient.open(former, `d${index}`)),
+    );
+    for (const { session } of clients) session.close({ publishWill: false });
+    await former[Symbol.asyncDispose]();
+    const store = proxy({ limits: { ...DEFAULT_STORE_LIMITS, maxSessionExpirySeconds: 1 } });
+    await expect.poll(async () => (await store.list({ offset: 0, limit: 0 })).total).toBe(0);
+  });
+
   it('objects in one server share nothing', async () => {
     const [ours, theirs] = [proxy(), proxy({ object: 'tenant/other' })];
     const device = await StoreClient.open(ours, 'device');
@@ -341,6 +391,23 @@ suite(`the server${missing}`, () => {
     const wrong = proxy({ server: { ...server, password: 'wrong-canary' } });
     await expect(StoreClient.open(wrong, 'x')).rejects.toThrow('WRONGPASS');
     expect(wrong.lines.join()).not.toContain('canary');
+  });
+
+  it('it hears from both connections of an idle proxy every five seconds', async () => {
+    await using own = await startValkey();
+    vi.useFakeTimers({ toFake: ['setInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const store = proxy({ server: { address: own.address } });
+    for (let tick = 0; tick < 10; tick++) {
+      await store.list({ offset: 0, limit: 0 });
+      vi.advanceTimersByTime(500);
+    }
+    await until(
+      'the PING has arrived',
+      async () => String(await own.command('CLIENT', 'LIST')).includes('cmd=ping'),
+      10,
+    );
+    expect(store.fault).toBeUndefined();
   });
 
   it('a database that does not exist is an error', async () => {

@@ -3,6 +3,7 @@
 // this file dynamically: it loads the client library.
 
 import { jittered } from '#proxy/common/primitives/back-off.ts';
+import { steadyNow, shifted } from '../store/steady-clock.ts';
 import type {
   DropReason,
   Message,
@@ -12,6 +13,7 @@ import type {
   Receiver,
   Session,
   SessionQuery,
+  SessionSize,
   SessionSummary,
   Store,
   StoreStats,
@@ -21,8 +23,17 @@ import type {
 import type { Policy, RedisServer } from './client.ts';
 import { RedisConnection } from './redis-connection.ts';
 import { script } from './lua/script.ts';
-import { encodeMessage, type Outcome, type Parcel, type Results, routingOf, type StoreEvent } from './protocol.ts';
+import {
+  encodeMessage,
+  onOtherClock,
+  type Outcome,
+  type Parcel,
+  type Results,
+  routingOf,
+  type StoreEvent,
+} from './protocol.ts';
 import { RedisSession, type SessionHome } from './redis-session.ts';
+import { StoreClock } from './store-clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 
 const FIRST_RETRY_MS = 100;
@@ -68,6 +79,7 @@ class RedisStore implements Store {
     subscriptions: 0,
     queuedMessages: 0,
     queuedBytes: 0,
+    sessionBytes: 0,
     retainedMessages: 0,
     retainedBytes: 0,
   };
@@ -77,6 +89,7 @@ class RedisStore implements Store {
     this.#limits = finite(options.limits);
     this.#home = {
       unsentBytes: 0,
+      clock: new StoreClock(),
       limits: () => this.#limits,
       onDrop: options.onDrop,
       mayRead: options.mayRead,
@@ -122,28 +135,40 @@ class RedisStore implements Store {
     const fields = { ...connectOptions, alias, sparesOthers, will: will && { ...will, message: undefined } };
     const body = will && encodeMessage(will.message);
     let result: Results['open'] | false = false;
+    const hasLeft = (): boolean => receiver.closed === true;
     try {
-      result = await redis.run('open', fields, body);
+      result = await redis.run('open', fields, body, hasLeft);
       // The operations of other clients run in between.
-      while (result === 'again') result = await redis.run('open', { ...fields, isRepeated: true }, body);
+      while (result === 'again') result = await redis.run('open', { ...fields, isRepeated: true }, body, hasLeft);
     } finally {
       if (typeof result !== 'object') this.#sessions.delete(connection);
     }
-    if (typeof result !== 'object') return result || 'quotaExceeded';
+    if (typeof result !== 'object') return result || (hasLeft() ? 'hasLeft' : 'quotaExceeded');
     await session.opened(result);
     return session;
   }
 
   async publish(message: Message): Promise<PublishResult> {
     if (this.#redis.congested) return 'quotaExceeded';
-    return (await this.#redis.run('publish', routingOf(message), encodeMessage(message))) || 'quotaExceeded';
+    const stored = onOtherClock(message, this.#home.clock.lead);
+    return (await this.#redis.run('publish', routingOf(stored), encodeMessage(stored))) || 'quotaExceeded';
   }
 
   async list(query: SessionQuery): Promise<{ total: number; sessions: SessionSummary[] }> {
     const redis = this.#redis;
     const { total, ids = [] } = await findSessions(redis, query);
-    const found = await Promise.all(ids.map((clientId) => summaryOf(redis, clientId)));
+    const found = await Promise.all(ids.map((clientId) => summaryOf(redis, clientId, this.#home.clock)));
     return { total, sessions: found.filter((session) => session !== undefined) };
+  }
+
+  async largest(count: number): Promise<SessionSize[]> {
+    const sizes: SessionSize[] = [];
+    let page: Results['sizes'] = {};
+    do {
+      page = (await this.#redis.run('sizes', { count, after: page.after })) || {};
+      sizes.push(...(page.sizes ?? []));
+    } while (page.after !== undefined);
+    return sizes.toSorted((a, b) => b.bytes - a.bytes).slice(0, count);
   }
 
   end(clientId: string): Promise<boolean> {
@@ -155,7 +180,9 @@ class RedisStore implements Store {
   }
 
   setLimits(limits: StoreLimits): void {
+    const former = this.#limits.maxSessionExpirySeconds;
     this.#limits = finite(limits);
+    if (this.#limits.maxSessionExpirySeconds !== former) capExpiry(this.#redis);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -172,6 +199,7 @@ class RedisStore implements Store {
       policy: outbound,
       prefix: `easegress:mqtt:{${object}}:`,
       script: this.#options.wrapScript?.(script) ?? script,
+      clock: this.#home.clock,
       limits: () => this.#limits,
       onParcel: (parcel) => this.#dispatch(parcel),
       onLosses: (losses) => this.#count(losses),
@@ -185,6 +213,7 @@ class RedisStore implements Store {
     });
     // The clients of the previous connection are gone, and their sessions need not wait for its lease to expire.
     if (this.#member !== undefined) redis.post('retire', { node: this.#member });
+    capExpiry(redis);
     return redis;
   }
 
@@ -213,14 +242,13 @@ class RedisStore implements Store {
       this.#redis.run('returnWill', { will }, encodeMessage(message)).catch(() => {});
       return;
     }
-    const expiresAt = expirySeconds === undefined ? undefined : Date.now() + expirySeconds * 1000;
+    const expiresAt = expirySeconds === undefined ? undefined : steadyNow() + expirySeconds * 1000;
     const due = sequence === undefined ? undefined : { clientId, sequence };
     this.#options.onWill({ ...message, expiresAt, due }, client);
   }
 
-  #count({ drops, fullQueue, missedBy = [] }: Pick<Outcome, 'drops' | 'fullQueue' | 'missedBy'>): void {
-    if (fullQueue !== undefined) this.#options.onFullQueue?.(fullQueue, 'refused');
-    for (const clientId of missedBy) this.#options.onFullQueue?.(clientId, 'missed');
+  #count({ drops, fullQueues = [] }: Pick<Outcome, 'drops' | 'fullQueues'>): void {
+    for (const full of fullQueues) this.#options.onFullQueue?.(full);
     // The keys are those of `drops`.
     for (const [reason, count] of Object.entries(drops)) this.#options.onDrop(reason as DropReason, count);
   }
@@ -261,6 +289,13 @@ class RedisStore implements Store {
   }
 }
 
+/** Applies the limit on the expiry to the stored sessions. The script does nothing if no session can exceed that limit. */
+function capExpiry(redis: RedisConnection, cursor = '0'): void {
+  redis.post('capExpiry', { cursor }, (page) => {
+    if (page !== false && page.cursor !== undefined) capExpiry(redis, page.cursor);
+  });
+}
+
 async function findSessions(
   redis: RedisConnection,
   { contains, offset, limit }: SessionQuery,
@@ -278,7 +313,11 @@ async function findSessions(
   return { total: ids.length, ids: ids.slice(offset, offset + limit) };
 }
 
-async function summaryOf(redis: RedisConnection, clientId: string): Promise<SessionSummary | undefined> {
+async function summaryOf(
+  redis: RedisConnection,
+  clientId: string,
+  clock: StoreClock,
+): Promise<SessionSummary | undefined> {
   // A scan may return a subscription twice.
   const byFilter = new Map<string, SessionSummary['subscriptions'][number]>();
   for (let from = '0'; ;) {
@@ -286,7 +325,8 @@ async function summaryOf(redis: RedisConnection, clientId: string): Promise<Sess
     if (!page) return undefined;
     const { cursor, subscriptions = [], ...session } = page;
     for (const subscription of subscriptions) byFilter.set(subscription.filter, subscription);
-    if (cursor === undefined) return { ...session, subscriptions: [...byFilter.values()] };
+    if (cursor === undefined)
+      return { ...session, expiresAt: shifted(session.expiresAt, -clock.lead), subscriptions: [...byFilter.values()] };
     from = cursor;
   }
 }

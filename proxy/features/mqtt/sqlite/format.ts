@@ -23,7 +23,7 @@ export const tables = `
 
 type Bit = 0 | 1;
 
-/** The columns of each table. Texts other than topics and filters are JSON. */
+/** The columns of each table. Texts other than topics and filters are JSON, and times are milliseconds since 1970. */
 export interface Rows {
   sessions: [id: number, client: string, will: string | null, expirySeconds: number, leftAt: number | null];
   subscriptions: [session: number, filter: string, options: string];

@@ -6,6 +6,7 @@
 import type { SharedMessage } from '../store/kept.ts';
 import type { SessionState, StoreObserver } from '../store/memory-session.ts';
 import { type Entry, qosOf, type Terms } from '../store/outbox.ts';
+import { shifted, wallClockLead } from '../store/steady-clock.ts';
 import { type Batch, digestOf, op, toJson } from './format.ts';
 
 export class Journal implements StoreObserver {
@@ -140,7 +141,8 @@ export class Journal implements StoreObserver {
       batch.push(op.deleteSession, id, op.deleteSubscriptionsOf, id, op.deleteUnreleasedOf, id);
       return;
     }
-    const { client, will, leftAt = null } = state;
+    const { client, will } = state;
+    const leftAt = shifted(state.leftAt, wallClockLead()) ?? null;
     const expirySeconds = this.#persistentId(state) === undefined ? 0 : state.expirySeconds;
     batch.push(op.putSession, id, JSON.stringify(client), will ? toJson(will) : null, expirySeconds, leftAt);
   }
@@ -173,7 +175,8 @@ export class Journal implements StoreObserver {
 }
 
 function writeMessage(batch: Batch, { sequence, message }: SharedMessage): void {
-  const { topic, payload, qos, retain, expiresAt = null, properties } = message;
+  const { topic, payload, qos, retain, properties } = message;
+  const expiresAt = shifted(message.expiresAt, wallClockLead()) ?? null;
   batch.push(
     op.putMessage,
     sequence,

@@ -4,6 +4,7 @@ import { keep, type SharedMessage } from '../store/kept.ts';
 import type { SessionState } from '../store/memory-session.ts';
 import type { MemoryStore } from '../store/memory-store.ts';
 import type { Terms } from '../store/outbox.ts';
+import { shifted, wallClockLead } from '../store/steady-clock.ts';
 import type { MessageProperties, Subscription, Will } from '../store/store.ts';
 import type { StoreFile } from './file.ts';
 import { damagedFileMessage, digestOf, fromJson, type SavedTerms } from './format.ts';
@@ -11,13 +12,14 @@ import type { Journal } from './journal.ts';
 
 /** Returns the sequence number of the latest message. The casts rely on the format's version. */
 export async function restore(file: StoreFile, memory: MemoryStore, journal: Journal): Promise<number> {
+  const lead = wallClockLead();
   const sessions = new Map<number, SessionState>();
   await file.read('sessions', ([id, client, will, expirySeconds, leftAt]) => {
     const state = memory.restoreSession({
       client: JSON.parse(client) as SessionState['client'],
       will: will === null ? undefined : (fromJson(will) as Will),
       expirySeconds,
-      leftAt: leftAt ?? undefined,
+      leftAt: shifted(leftAt, -lead),
     });
     sessions.set(id, state);
   });
@@ -34,7 +36,7 @@ export async function restore(file: StoreFile, memory: MemoryStore, journal: Jou
   await file.read('messages', ([sequence, topic, bytes, qos, retain, expiresAt, saved]) => {
     const payload = bytes === null ? Buffer.alloc(0) : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const properties = saved === null ? undefined : (fromJson(saved) as MessageProperties);
-    const message = { topic, payload, qos, retain: retain === 1, expiresAt: expiresAt ?? undefined, properties };
+    const message = { topic, payload, qos, retain: retain === 1, expiresAt: shifted(expiresAt, -lead), properties };
     messages.set(sequence, keep(message, sequence));
     lastSequence = Math.max(lastSequence, sequence);
   });

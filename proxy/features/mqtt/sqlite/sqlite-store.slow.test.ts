@@ -48,6 +48,17 @@ function snapshot(stateDir: string): string {
 }
 
 describe('after a crash, the SQLite store', () => {
+  it('gives no session to a client that has left while the file was being read', async () => {
+    const before = start();
+    await StoreClient.open(before.store, 'device');
+    const { store } = start(snapshot(before.stateDir));
+    const client = Object.assign(new StoreClient(), { closed: false });
+    const opening = store.open({ clientId: 'device', cleanStart: true, expirySeconds: 0, receiveMaximum: 1 }, client);
+    client.closed = true;
+    expect(await opening).toBe('hasLeft');
+    expect((await StoreClient.open(store, 'device')).session.present).toBe(true);
+  });
+
   it('has retained messages with all their properties, and not the deleted or expired ones', async () => {
     const clock = new FakeClock();
     const { store, stateDir } = start(folder(), { clock });

@@ -75,6 +75,8 @@ export class SqliteStore implements Store {
 
   open(request: OpenRequest, receiver: Receiver): Answer<Session | OpenRefusal> {
     return this.#call(({ memory, commits }) => {
+      // The client may have left while the file was being read.
+      if (receiver.closed === true) return 'hasLeft';
       const gate = new DeliveryGate(receiver, commits, () => this.#options.onDrop('tooLarge', 1));
       const session = memory.open(request, gate);
       return typeof session === 'string' ? session : new SqliteSession(session, gate, commits);
@@ -87,6 +89,10 @@ export class SqliteStore implements Store {
 
   list(query: SessionQuery): ReturnType<Store['list']> {
     return this.#call(({ memory }) => memory.list(query));
+  }
+
+  largest(count: number): ReturnType<Store['largest']> {
+    return this.#loaded?.memory.largest(count) ?? [];
   }
 
   end(clientId: string): Answer<boolean> {

@@ -17,13 +17,6 @@ const MESSAGE_BYTES = 320;
 const PROPERTY_BYTES = 120;
 export const ENTRY_BYTES = 100;
 
-/**
- * The fraction of `maxSessionBytes` up to which each use is admitted. A backlog therefore cannot keep clients from
- * connecting and subscribing, and neither use can block the messages of subscribers that keep up. With `skipsAbsent`,
- * connected clients have `connectedBacklog`, which absent clients cannot use up.
- */
-const SHARES = { qos0: 0.5, backlog: 0.75, connectedBacklog: 0.8, state: 0.875, live: 1 } as const;
-
 export class MemoryAccount {
   limits: StoreLimits;
   /** Each message counts once, however many queues hold it. */
@@ -36,8 +29,9 @@ export class MemoryAccount {
     this.limits = limits;
   }
 
-  admits(use: keyof typeof SHARES, bytes: number): boolean {
-    return this.queuedBytes + this.stateBytes + bytes <= this.limits.maxSessionBytes * SHARES[use];
+  /** `share` is a fraction of the budget (budget.ts). */
+  admits(share: number, bytes: number): boolean {
+    return this.queuedBytes + this.stateBytes + bytes <= this.limits.maxSessionBytes * share;
   }
 
   hold(kept: SharedMessage): void {

@@ -1,5 +1,6 @@
 // A session of the memory store, and a connection's handle to it.
 
+import { SHARES } from './budget.ts';
 import type { MemoryAccount, SharedMessage } from './kept.ts';
 import type { SessionOutbox } from './outbox.ts';
 import type { Message, OpenRequest, PublishResult, Receiver, Session, Subscription, Will } from './store.ts';
@@ -15,6 +16,8 @@ export interface SessionState {
   unreleased: Set<number> | undefined;
   will: Will | undefined;
   expirySeconds: number;
+  /** The share of the budget up to which the session gets new subscriptions. */
+  share: number;
   /** When the latest connection ended. Undefined while the client is connected. */
   leftAt: number | undefined;
   cancelTimer: (() => void) | undefined;
@@ -106,7 +109,7 @@ export class MemorySession implements Session {
     if (!this.#current) return false;
     if (this.awaitsRelease(packetId)) return true;
     const { account } = this.#host;
-    if (!account.admits('live', PACKET_ID_BYTES)) return false;
+    if (!account.admits(SHARES.live, PACKET_ID_BYTES)) return false;
     account.stateBytes += PACKET_ID_BYTES;
     (this.#state.unreleased ??= new Set()).add(packetId);
     this.#host.observer?.unreleased(this.#state, packetId);

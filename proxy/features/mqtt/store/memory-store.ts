@@ -4,7 +4,8 @@
 
 import { maxTimerMs } from '#proxy/common/process/timers.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { MemoryAccount, bytesOf, copyOf, type SharedMessage } from './kept.ts';
+import { SHARES } from './budget.ts';
+import { MemoryAccount, bytesOf, copyOf, ENTRY_BYTES, type SharedMessage } from './kept.ts';
 import {
   MemorySession,
   PACKET_ID_BYTES,
@@ -14,6 +15,7 @@ import {
 } from './memory-session.ts';
 import { SessionOutbox, type OutboxScope } from './outbox.ts';
 import { Routing } from './routing.ts';
+import { steadyClock } from './steady-clock.ts';
 import type {
   EndReason,
   Message,
@@ -22,6 +24,7 @@ import type {
   PublishResult,
   Receiver,
   SessionQuery,
+  SessionSize,
   SessionSummary,
   Store,
   StoreStats,
@@ -30,23 +33,17 @@ import type {
   Subscription,
   Will,
 } from './store.ts';
+import { SUBSCRIPTION_BYTES } from './subscriptions.ts';
 
 export type SavedSession = Pick<SessionState, 'client' | 'will' | 'expirySeconds' | 'leftAt'>;
 
 /** Expired messages are never delivered. Their memory is freed at this interval. */
 const SWEEP_MS = 1000;
 
-/** Stores need milliseconds since 1970, because their sessions outlive the process. */
-const wallClock: Clock = {
-  now: () => Date.now(),
-  timer(ms, run) {
-    const timer = setTimeout(run, ms).unref();
-    return () => clearTimeout(timer);
-  },
-};
-
 export class MemoryStore implements Store {
   readonly #sessions = new Map<string, SessionState>();
+  /** The sessions without a connection. */
+  readonly #absent = new Set<SessionState>();
   readonly #onWill: StoreOptions['onWill'];
   readonly #dueWills: Parameters<StoreOptions['onWill']>[] = [];
   readonly #clock: Clock;
@@ -58,7 +55,7 @@ export class MemoryStore implements Store {
 
   constructor(
     { limits, onWill, onDrop, onFullQueue, mayRead }: StoreOptions,
-    clock: Clock = wallClock,
+    clock: Clock = steadyClock,
     observer?: StoreObserver,
   ) {
     this.#onWill = onWill;
@@ -90,9 +87,16 @@ export class MemoryStore implements Store {
     if (old && !isOwner && request.sparesOthers === true) return 'ofAnotherUser';
     const bytes = clientBytes(client) + willBytes(will);
     const growth = bytes - (old ? clientBytes(old.client) + willBytes(old.will) : 0);
-    if (!old && this.#sessions.size >= this.#account.limits.maxSessions) return 'quotaExceeded';
-    // A returning client drains its backlog, so it may use the reserve.
-    if (growth > 0 && !this.#account.admits(old ? 'live' : 'state', growth)) return 'quotaExceeded';
+    const expirySeconds = this.#capped(request.expirySeconds);
+    const isReturning = old !== undefined && old.expirySeconds > 0;
+    const share = expirySeconds === 0 ? SHARES.clean : isReturning ? SHARES.returning : SHARES.newcomer;
+    // Stored sessions take no room from a clean one.
+    const others = this.#sessions.size - (old ? 1 : 0) - (expirySeconds === 0 ? this.#absent.size : 0);
+    const keepsItsPlace = isReturning || (old !== undefined && expirySeconds === 0);
+    if (!keepsItsPlace && others >= this.#account.limits.maxSessions) return 'quotaExceeded';
+    // A returning client drains its backlog, so it may use the whole budget.
+    if (growth > 0 && !this.#account.admits(keepsItsPlace ? SHARES.live : share, growth)) return 'quotaExceeded';
+    if (!keepsItsPlace && old && !this.#account.admits(share, 0)) return 'quotaExceeded';
 
     if (old && (request.cleanStart || !isOwner)) this.#discard(old, 'takenOver');
     else if (old?.connection) this.#disconnect(old, 'takenOver');
@@ -104,8 +108,10 @@ export class MemoryStore implements Store {
     this.#account.stateBytes += bytes - (present ? clientBytes(state.client) : 0);
     state.client = client;
     state.will = will && { ...will, message: copyOf(will.message) };
-    state.expirySeconds = this.#capped(request.expirySeconds);
+    state.expirySeconds = expirySeconds;
+    state.share = share;
     state.leftAt = undefined;
+    this.#absent.delete(state);
     state.connection = new MemorySession(this.#host, state, { present, receiver, receiveMaximum });
     this.#routing.subscriptions.setConnected(state, true);
     this.#host.observer?.session(state, !present);
@@ -123,6 +129,14 @@ export class MemoryStore implements Store {
     return { total: ids.length, sessions: page.map(summaryOf) };
   }
 
+  largest(count: number): SessionSize[] {
+    const sizes = Array.from(this.#sessions, ([clientId, { outbox, subscriptions }]) => ({
+      clientId,
+      bytes: outbox.bytes + outbox.length * ENTRY_BYTES + subscriptions.size * SUBSCRIPTION_BYTES,
+    }));
+    return sizes.toSorted((a, b) => b.bytes - a.bytes).slice(0, count);
+  }
+
   end(clientId: string): boolean {
     const state = this.#sessions.get(clientId);
     if (state) this.#discard(state, 'administrative');
@@ -136,13 +150,16 @@ export class MemoryStore implements Store {
       subscriptions: subscriptions.count,
       queuedMessages: this.#account.queuedMessages,
       queuedBytes: this.#account.queuedBytes,
+      sessionBytes: this.#account.queuedBytes + this.#account.stateBytes,
       retainedMessages: retained.count,
       retainedBytes: retained.bytes,
     };
   }
 
   setLimits(limits: StoreLimits): void {
+    const isShorter = limits.maxSessionExpirySeconds < this.#account.limits.maxSessionExpirySeconds;
     this.#account.limits = limits;
+    if (isShorter) for (const state of this.#absent) this.#awaitEnd(state);
   }
 
   restoreSession(saved: SavedSession): SessionState {
@@ -186,6 +203,7 @@ export class MemoryStore implements Store {
       detach(state, reason);
     }
     this.#sessions.clear();
+    this.#absent.clear();
   }
 
   /** No subscriber is left for wills. The broker closes its connections itself. */
@@ -203,6 +221,7 @@ export class MemoryStore implements Store {
       unreleased: undefined,
       will: undefined,
       expirySeconds: 0,
+      share: SHARES.newcomer,
       leftAt: undefined,
       cancelTimer: undefined,
       ended: false,
@@ -216,9 +235,20 @@ export class MemoryStore implements Store {
     if (state.expirySeconds === 0) return this.#discard(state, reason);
     detach(state, reason);
     if (state.leftAt === undefined) this.#host.observer?.session(state, false);
-    const leftAt = (state.leftAt ??= this.#clock.now());
+    // A file may have been written by a clock that was ahead.
+    state.leftAt = Math.min(state.leftAt ?? Infinity, this.#clock.now());
+    this.#absent.add(state);
     this.#routing.suspend(state);
-    this.#await(state, leftAt + (state.will?.delaySeconds ?? 0) * 1000);
+    this.#awaitEnd(state);
+  }
+
+  /** Starts the timer of a disconnected session, with the current limit on its expiry. */
+  #awaitEnd(state: SessionState): void {
+    const expirySeconds = this.#capped(state.expirySeconds);
+    if (expirySeconds < state.expirySeconds) this.#host.observer?.session(state, false);
+    state.expirySeconds = expirySeconds;
+    state.cancelTimer?.();
+    this.#await(state, (state.leftAt ?? 0) + (state.will?.delaySeconds ?? 0) * 1000);
   }
 
   /** Handles whatever is due for a disconnected session, and sets the timer for the rest. */
@@ -236,6 +266,7 @@ export class MemoryStore implements Store {
     state.ended = true;
     state.cancelTimer?.();
     this.#sessions.delete(state.client.clientId);
+    this.#absent.delete(state);
     this.#host.observer?.session(state, false);
     this.#account.stateBytes -= clientBytes(state.client) + (state.unreleased?.size ?? 0) * PACKET_ID_BYTES;
     detach(state, reason);

@@ -7,6 +7,7 @@
 // are not queued: a replay reads them one by one, in the place that its subscription has among the waiting messages.
 
 import { containBug } from '#proxy/common/process/contain.ts';
+import { shareOfAbsent, SHARES } from './budget.ts';
 import { ENTRY_BYTES, hasExpired, type MemoryAccount, type SharedMessage } from './kept.ts';
 import type { RetainedSearch } from './retained.ts';
 import type { Delivery, Message, QoS, Reader, Receiver, StoreOptions } from './store.ts';
@@ -94,17 +95,32 @@ export class SessionOutbox {
     return this.#quota > 0;
   }
 
-  /** QoS 0 may fill only half of the queue, so that it leaves room for messages that must not be lost. */
-  fits(bytes: number, qos: QoS): boolean {
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** `others` is the number of other queues that are about to get the same message. */
+  fits(bytes: number, qos: QoS, others = 0): boolean {
+    if (this.exceedsQueue(bytes, qos)) return false;
     const { account } = this.#scope;
-    const { maxQueuedMessages, maxQueuedBytes } = account.limits;
+    const needed = bytes + ENTRY_BYTES;
+    const keepingUp = this.#receiver !== undefined && this.#bytes < KEEPING_UP_BYTES;
+    if (qos === 0) return account.admits(keepingUp ? SHARES.backlog : SHARES.qos0, needed);
+    if (keepingUp) return account.admits(SHARES.live, needed);
+    const { skipsAbsent, maxSessionBytes } = account.limits;
+    if (this.#receiver)
+      return account.admits(skipsAbsent && !this.hasMissed ? SHARES.connectedBacklog : SHARES.backlog, needed);
+    if (account.admits(SHARES.backlog, needed)) return true;
+    const share = shareOfAbsent(this.length, this.#bytes + bytes, maxSessionBytes);
+    return account.admits(share, needed + others * ENTRY_BYTES);
+  }
+
+  /** QoS 0 may fill only half of the queue, so that it leaves room for messages that must not be lost. */
+  exceedsQueue(bytes: number, qos: QoS): boolean {
+    const { maxQueuedMessages, maxQueuedBytes } = this.#scope.account.limits;
     const part = qos === 0 ? 0.5 : 1;
     const { length } = this;
-    if (length > 0 && (length >= maxQueuedMessages * part || this.#bytes + bytes > maxQueuedBytes * part)) return false;
-    const keepingUp = this.#receiver !== undefined && this.#bytes < KEEPING_UP_BYTES;
-    if (qos === 0) return account.admits(keepingUp ? 'backlog' : 'qos0', bytes + ENTRY_BYTES);
-    const backlog = this.#receiver && account.limits.skipsAbsent && !this.hasMissed ? 'connectedBacklog' : 'backlog';
-    return account.admits(keepingUp ? 'live' : backlog, bytes + ENTRY_BYTES);
+    return length > 0 && (length >= maxQueuedMessages * part || this.#bytes + bytes > maxQueuedBytes * part);
   }
 
   /** Sends a message of QoS 0 without keeping it. The outbox must be `idle`. */

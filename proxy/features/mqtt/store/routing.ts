@@ -1,12 +1,13 @@
 // Routes a message of the memory store to its subscribers. It first checks that every queue that must not lose the
 // message has room, so a message is either accepted for all subscribers or refused for all.
 
+import { SHARES } from './budget.ts';
 import { RANK } from './group.ts';
 import { bytesOf, ENTRY_BYTES, keep, type SharedMessage } from './kept.ts';
 import type { SessionState } from './memory-session.ts';
 import { lowerQos, qosOf, type Entry, type OutboxScope } from './outbox.ts';
 import { RetainedMessages } from './retained.ts';
-import type { Message, PublishResult, Subscription } from './store.ts';
+import type { FullQueue, Message, PublishResult, Subscription } from './store.ts';
 import { Subscriptions, type Subscriber } from './subscriptions.ts';
 
 type Target = Subscriber<SessionState>;
@@ -107,8 +108,16 @@ export class Routing {
   /** Applies `whenQueueFull`. Removes the `targets` that lose the message, and returns the sessions to end. */
   #admit(targets: Target[], message: Message, bytes: number): SessionState[] | 'quotaExceeded' | undefined {
     const { account, onFullQueue } = this.#scope;
-    const full = targets.filter(({ qos, session }) => qos > 0 && !session.outbox.fits(bytes, message.qos));
+    let fitting = 0;
+    const full = targets.filter(({ qos, session }) => {
+      if (qos === 0) return false;
+      if (!session.outbox.fits(bytes, message.qos, fitting)) return true;
+      fitting++;
+      return false;
+    });
     if (full.length === 0) return undefined;
+    const report = ({ client: { clientId }, outbox }: SessionState, outcome: FullQueue['outcome']): void =>
+      onFullQueue?.({ clientId, outcome, limit: outbox.exceedsQueue(bytes, message.qos) ? 'queue' : 'budget' });
     if (account.limits.whenQueueFull === 'dropOldest') {
       this.#exclude(
         targets,
@@ -118,12 +127,12 @@ export class Routing {
     }
     const present = full.map(({ session }) => session).filter((session) => !this.#mayMiss(session));
     const blocked = present.find(({ expirySeconds, outbox }) => expirySeconds > 0 || outbox.length === 0);
-    if (blocked) onFullQueue?.(blocked.client.clientId, 'refused');
-    if (blocked || (present.length > 0 && !account.admits('live', bytes + ENTRY_BYTES))) return 'quotaExceeded';
+    if (blocked) report(blocked, 'refused');
+    if (blocked || (present.length > 0 && !account.admits(SHARES.live, bytes + ENTRY_BYTES))) return 'quotaExceeded';
     const absent = full.filter(({ session }) => this.#mayMiss(session));
     for (const { session } of absent) {
       session.outbox.hasMissed = session.outbox.length > 0;
-      onFullQueue?.(session.client.clientId, 'missed');
+      report(session, 'missed');
     }
     this.#exclude(targets, absent);
     return present;

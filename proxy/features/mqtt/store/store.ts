@@ -27,7 +27,7 @@ export interface Message {
   readonly payload: Buffer;
   readonly qos: QoS;
   readonly retain: boolean;
-  /** In milliseconds since 1970. */
+  /** By the steady clock (steady-clock.ts). */
   readonly expiresAt?: number | undefined;
   readonly properties?: MessageProperties | undefined;
   /** A shared store marks a will with its client, and with the position among all messages at which it became due. */
@@ -70,6 +70,8 @@ export type EndReason = 'takenOver' | 'administrative' | 'quotaExceeded' | 'unav
 
 /** A connection, as a store sees it. */
 export interface Receiver {
+  /** A store that makes `open` wait must not let a closed connection take a session afterwards. */
+  readonly closed?: boolean;
   /** False while the socket is congested. The store then queues messages until `Session.resume` is called. */
   readonly writable: boolean;
   /** Returns false if the packet is too large for the client. The message then counts as delivered (3.1.2.11.4). */
@@ -99,7 +101,7 @@ export interface OpenRequest {
   readonly will?: Will | undefined;
 }
 
-export type OpenRefusal = 'quotaExceeded' | 'ofAnotherUser';
+export type OpenRefusal = 'quotaExceeded' | 'ofAnotherUser' | 'hasLeft';
 
 /** `noSubscribers` is a success (0x10). After `quotaExceeded` (0x97) no subscriber has the message. */
 export type PublishResult = 'accepted' | 'noSubscribers' | 'quotaExceeded';
@@ -146,7 +148,7 @@ export interface SessionSummary {
   readonly subscriptions: readonly { readonly filter: string; readonly qos: QoS }[];
   /** Messages that are waiting or unacknowledged. */
   readonly queued: number;
-  /** In milliseconds since 1970. Undefined while the client is connected. */
+  /** By the steady clock. Undefined while the client is connected. */
   readonly expiresAt: number | undefined;
 }
 
@@ -164,8 +166,24 @@ export interface StoreStats {
   readonly subscriptions: number;
   readonly queuedMessages: number;
   readonly queuedBytes: number;
+  /** All that counts against `maxSessionBytes`. */
+  readonly sessionBytes: number;
   readonly retainedMessages: number;
   readonly retainedBytes: number;
+}
+
+/** The approximate size of a session's queue and subscriptions. */
+export interface SessionSize {
+  readonly clientId: string;
+  readonly bytes: number;
+}
+
+/** A session had no room for a message, so the message was refused for all subscribers, or this session has missed it. */
+export interface FullQueue {
+  readonly clientId: string;
+  readonly outcome: 'refused' | 'missed';
+  /** `budget` is `maxSessionBytes`, which other sessions may have used up. `queue` are the session's own limits. */
+  readonly limit: 'queue' | 'budget';
 }
 
 export interface Store extends AsyncDisposable {
@@ -177,6 +195,8 @@ export interface Store extends AsyncDisposable {
   /** Publishes a message that has no session: a will, or one from the HTTP interface. */
   publish(message: Message): Answer<PublishResult>;
   list(query: SessionQuery): Answer<{ readonly total: number; readonly sessions: readonly SessionSummary[] }>;
+  /** The largest sessions, in descending order. This reads every session. */
+  largest(count: number): Answer<readonly SessionSize[]>;
   /** Ends the connection and discards the session. False if there is none. */
   end(clientId: string): Answer<boolean>;
   /** Why the store's server or file cannot be used at present. */
@@ -187,7 +207,7 @@ export interface Store extends AsyncDisposable {
   readonly fileBytes?: number;
   /** A shared store returns its last known stats. */
   figures(): StoreStats;
-  /** Lower limits discard nothing that is already stored. */
+  /** Lower limits discard nothing that is already stored, except that a lower expiry also applies to stored sessions. */
   setLimits(limits: StoreLimits): void;
 }
 
@@ -206,8 +226,7 @@ export interface StoreOptions {
     client: Pick<OpenRequest, 'clientId' | 'username' | 'address'> & Pick<Will, 'commonName'>,
   ) => void;
   readonly onDrop: (reason: DropReason, count: number) => void;
-  /** The queue of this session is full, so a message was refused for all subscribers, or this session has missed it. */
-  readonly onFullQueue?: ((clientId: string, outcome: 'refused' | 'missed') => void) | undefined;
+  readonly onFullQueue?: ((full: FullQueue) => void) | undefined;
   /**
    * Called right before each delivery, because the client's rights may have changed while the message waited. A
    * forbidden message counts as delivered. The memory store also calls this function when it routes a message, so that
@@ -217,6 +236,7 @@ export interface StoreOptions {
 }
 
 export interface StoreLimits {
+  /** A new persistent session counts all sessions against this, and a clean one only those with a connection. */
   readonly maxSessions: number;
   readonly maxSessionExpirySeconds: number;
   /** Per session. */

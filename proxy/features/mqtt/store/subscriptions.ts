@@ -18,10 +18,10 @@ interface Audience<S> {
   groups: Map<string, Group<Subscriber<S>>> | undefined;
 }
 
-const SUBSCRIPTION_BYTES = 200;
+export const SUBSCRIPTION_BYTES = 200;
 const SET_BYTES = 300;
 
-export class Subscriptions<S extends { readonly subscriptions: Map<string, Subscriber<S>> }> {
+export class Subscriptions<S extends { readonly subscriptions: Map<string, Subscriber<S>>; readonly share: number }> {
   readonly #tree = new FilterTree<Audience<S>>();
   readonly #account: MemoryAccount;
   count = 0;
@@ -37,7 +37,7 @@ export class Subscriptions<S extends { readonly subscriptions: Map<string, Subsc
     const bytes = SUBSCRIPTION_BYTES + text.length;
     const replaces = this.remove(session, text);
     if (!replaces && session.subscriptions.size >= account.limits.maxSubscriptions) return undefined;
-    if (!replaces && !account.admits('state', bytes)) return undefined;
+    if (!replaces && !account.admits(session.share, bytes)) return undefined;
     const { group, filter } = splitShared(text);
     const share = group === undefined ? undefined : text;
     const identifiers = identifier === undefined ? undefined : [identifier];

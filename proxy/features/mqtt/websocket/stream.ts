@@ -92,8 +92,11 @@ export class WebSocketStream extends Duplex {
   }
 
   private endInput(): void {
-    if (!this.inputEnded) this.push(null);
+    if (this.inputEnded) return;
     this.inputEnded = true;
+    this.push(null);
+    // As a socket does. Otherwise a paused stream would not report its end.
+    this.read(0);
   }
 
   private unblock(): void {

@@ -91,8 +91,11 @@ class LinkedStream extends Duplex {
       const { written } = this;
       this.written = null;
       written?.();
-    } else if (message.type === 'end') this.push(null);
-    else this.lose();
+    } else if (message.type === 'end') {
+      this.push(null);
+      // As a socket does. Otherwise a paused stream would not report its end.
+      this.read(0);
+    } else this.lose();
   }
 
   /** The other end is gone. */

@@ -1,6 +1,7 @@
 // Encodes PUBLISH once for all subscribers of a message. A store hands a message to its subscribers one after the
 // other, so it is enough to remember the encodings of the latest message.
 
+import { steadyNow } from '../store/steady-clock.ts';
 import type { Delivery, Message } from '../store/store.ts';
 import { header } from './codes.ts';
 import { encodeSharedProperties, propertyId } from './properties.ts';
@@ -25,8 +26,7 @@ export class PublishEncoder {
 
   encode(delivery: Delivery, version5: boolean): EncodedPublish {
     const { message } = delivery;
-    const secondsLeft =
-      message.expiresAt === undefined ? undefined : Math.max(0, Math.ceil((message.expiresAt - Date.now()) / 1000));
+    const secondsLeft = message.expiresAt === undefined ? undefined : secondsUntil(message.expiresAt);
     if (message !== this.#message || secondsLeft !== this.#secondsLeft) {
       this.#message = message;
       this.#secondsLeft = secondsLeft;
@@ -94,4 +94,10 @@ function writeVarint(bytes: Buffer, value: number, from: number): number {
   for (; rest > 0x7f; rest >>>= 7) bytes[at++] = (rest & 0x7f) | 0x80;
   bytes[at] = rest;
   return at + 1;
+}
+
+/** Proxies know the time of a shared store only to a few milliseconds, so rounding up could lengthen the interval. */
+function secondsUntil(time: number): number {
+  const seconds = (time - steadyNow()) / 1000;
+  return seconds > 0 ? Math.max(1, Math.round(seconds)) : 0;
 }

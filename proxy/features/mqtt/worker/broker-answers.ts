@@ -10,6 +10,7 @@ import {
 } from '#proxy/common/contract/reports/mqtt-questions.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { truncated } from '#proxy/common/primitives/text/wording.ts';
+import { steadyNow, wallClockLead } from '../store/steady-clock.ts';
 import type { Message, SessionSummary, Store } from '../store/store.ts';
 
 type Action<T> = Extract<MqttAction, { type: T }>;
@@ -57,7 +58,7 @@ function publicationOf(action: Action<'publish'>): Message {
     payload: Buffer.from(payload, 'base64'),
     qos,
     retain,
-    expiresAt: expirySeconds === undefined ? undefined : Date.now() + expirySeconds * 1000,
+    expiresAt: expirySeconds === undefined ? undefined : steadyNow() + expirySeconds * 1000,
     properties: Object.keys(properties).length === 0 ? undefined : properties,
   };
 }
@@ -87,7 +88,7 @@ function listed(session: SessionSummary, matched: string | undefined): ListedSes
     subscriptionCount: subscriptions.length,
     queued,
     // toJSON() returns null for a session that never expires.
-    expiresAt: new Date(expiresAt ?? Number.NaN).toJSON() ?? undefined,
+    expiresAt: new Date((expiresAt ?? Number.NaN) + wallClockLead()).toJSON() ?? undefined,
   };
 }
 

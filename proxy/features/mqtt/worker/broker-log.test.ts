@@ -11,8 +11,8 @@ it('names each client once a minute, and ten clients for each reason', () => {
   for (const clientId of 'aaabcdefghijkl') close('takenOver', clientId);
   expect(lines.splice(0)).toEqual(Array.from('abcdefghij', (clientId) => `info ${clientId}`));
   close('malformed', 'x'.repeat(60_000));
-  log.fullQueue('away', 'missed');
-  log.fullQueue('away', 'missed');
+  log.fullQueue({ clientId: 'away', outcome: 'missed', limit: 'queue' });
+  log.fullQueue({ clientId: 'away', outcome: 'missed', limit: 'queue' });
   now = 60_000;
   close('takenOver', 'a');
   expect(lines).toEqual([`info ${'x'.repeat(256)}`, 'warn away', 'info a']);

@@ -2,6 +2,7 @@
 // this is often the only place to find out. User names are left out, because some devices send their token there.
 
 import type { Incident } from '../broker-types.ts';
+import type { FullQueue, SessionSize, StoreStats } from '../store/store.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 
 const periodMs = 60_000;
@@ -18,11 +19,13 @@ const messages: Readonly<Record<Incident['kind'], string>> = {
     'an MQTT client has subscribed to $SYS, but this broker publishes no such topics; its statistics are the metrics easegress_mqtt_*',
 };
 
-const fullQueueMessages = {
-  refused:
-    'MQTT messages are refused because the queue of this session is full; end the session, or change the limits in `sessions`',
-  missed:
-    'an absent MQTT subscriber misses messages because the queue of this session is full; end the session, or change the limits in `sessions`',
+const fullQueueEffects = {
+  refused: 'MQTT messages are refused',
+  missed: 'an absent MQTT subscriber misses messages',
+} as const;
+const fullQueueCauses = {
+  queue: 'the queue of this session is full; end the session, or change the limits in `sessions`',
+  budget: 'all sessions together have used up the share of `sessions.maxBytes` that this session may use',
 } as const;
 
 export class BrokerLog {
@@ -57,9 +60,18 @@ export class BrokerLog {
     );
   }
 
-  fullQueue(clientId: string, outcome: keyof typeof fullQueueMessages): void {
-    if (!this.isNew(outcome, clientId)) return;
-    this.log.warn({ object: this.object, clientId: clientId.slice(0, maxTextLength) }, fullQueueMessages[outcome]);
+  fullQueue({ clientId, outcome, limit }: FullQueue): void {
+    if (!this.isNew(`${outcome} ${limit}`, clientId)) return;
+    const message = `${fullQueueEffects[outcome]} because ${fullQueueCauses[limit]}`;
+    this.log.warn({ object: this.object, clientId: clientId.slice(0, maxTextLength) }, message);
+  }
+
+  shortBudget(maxBytes: number, { sessions, sessionBytes }: StoreStats, sizes: readonly SessionSize[]): void {
+    const largest = sizes.map(({ clientId, bytes }) => ({ clientId: clientId.slice(0, maxTextLength), bytes }));
+    this.log.warn(
+      { object: this.object, maxBytes, usedBytes: sessionBytes, sessions, largest },
+      'the sessions of an MQTT broker are short of memory; end the largest, lower `sessions.maxExpiry`, or raise `sessions.maxBytes`',
+    );
   }
 
   private isNew(reason: string, client: string): boolean {

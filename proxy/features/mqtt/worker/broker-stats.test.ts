@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { BrokerCounters } from '../broker-types.ts';
-import type { StoreStats } from '../store/store.ts';
+import { DEFAULT_STORE_LIMITS as limits, type StoreStats } from '../store/store.ts';
 import { BrokerReader } from './broker-stats.ts';
 
 it('shows drops for a minute, and a store fault while it lasts', () => {
@@ -8,7 +8,7 @@ it('shows drops for a minute, and a store fault while it lasts', () => {
   const store = { figures: () => ({}) as StoreStats, fault: undefined as string | undefined };
   const storeDrops = { queueFull: 0, expired: 0 };
   let now = 0;
-  const reader = new BrokerReader(new Map([['a/b', { broker: { counters }, store, storeDrops }]]), () => now);
+  const reader = new BrokerReader(new Map([['a/b', { broker: { counters }, store, storeDrops, limits }]]), () => now);
   const troubles = () => [...reader.states()].filter(({ degraded }) => degraded).map(({ reason }) => reason);
   expect(troubles()).toEqual([]);
   storeDrops.queueFull = 2;

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import type { LiveState, UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { Broker, BrokerCounters } from '../broker-types.ts';
-import type { Store, StoreStats } from '../store/store.ts';
+import type { Store, StoreLimits, StoreStats } from '../store/store.ts';
 
 type Counts = Readonly<Record<string, number>>;
 
@@ -12,11 +12,13 @@ export interface CountedBroker {
   readonly broker: Pick<Broker, 'counters'>;
   readonly store: Pick<Store, 'figures' | 'fault' | 'isStarting' | 'fileBytes'>;
   readonly storeDrops: Counts;
+  readonly limits: StoreLimits;
 }
 
 export interface BrokerStats extends Omit<BrokerCounters, 'dropped'>, StoreStats {
   /** `namespace/name`. */
   readonly object: string;
+  readonly limits: StoreLimits;
   readonly dropped: Counts;
   readonly storeFault: string | undefined;
   readonly awaitsStore: boolean;
@@ -69,12 +71,13 @@ export class BrokerReader {
   }
 }
 
-function statsOf(object: string, { broker, store, storeDrops }: CountedBroker): BrokerStats {
+function statsOf(object: string, { broker, store, storeDrops, limits }: CountedBroker): BrokerStats {
   const dropped = { ...broker.counters.dropped, ...storeDrops };
   return {
     ...broker.counters,
     ...store.figures(),
     object,
+    limits,
     dropped,
     storeFault: store.fault,
     awaitsStore: store.isStarting === true,

@@ -14,8 +14,9 @@ import { createBroker } from '../broker.ts';
 import { defaultBrokerSettings } from '../broker-settings.ts';
 import type { Broker, BrokerSettings, PacketHooks, Verdict } from '../broker-types.ts';
 import { packetHooks } from '../packet-pipelines.ts';
+import { SHARES } from '../store/budget.ts';
 import { MemoryStore } from '../store/memory-store.ts';
-import type { DropReason, Store, StoreOptions } from '../store/store.ts';
+import type { DropReason, Store, StoreLimits, StoreOptions } from '../store/store.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -47,6 +48,9 @@ type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | 
 
 /** Minimum interval between log lines about errors, which clients may be able to repeat. */
 const quietMs = 10_000;
+/** Minimum interval between log lines about the largest sessions. Finding those reads all sessions. */
+const budgetReportMs = 600_000;
+const namedSessions = 5;
 
 export function prepareService(service: BrokerService): PreparedService {
   const { passwordFile, aclFile } = service;
@@ -94,6 +98,7 @@ export class RunningBroker {
   private service: PreparedService;
   private isSuspended = false;
   private readonly logThrottle = new Throttle(quietMs);
+  private readonly budgetThrottle = new Throttle(budgetReportMs);
 
   constructor(object: string, service: PreparedService, deps: RunningDeps, openStore: OpenStore) {
     this.object = `MQTTProxy ${object}`;
@@ -105,7 +110,10 @@ export class RunningBroker {
       limits: service.limits,
       onWill: (message, client) => this.broker.publishWill(message, client),
       onDrop: (reason, count) => void (this.storeDrops[reason] += count),
-      onFullQueue: (clientId, outcome) => log.fullQueue(clientId, outcome),
+      onFullQueue: (full) => {
+        log.fullQueue(full);
+        if (full.limit === 'budget') this.reportBudget(log);
+      },
       mayRead: (client, topic) => {
         if (this.service.acl?.allows(client, 'read', topic) !== false) return true;
         log.withheld(client.clientId, topic);
@@ -117,8 +125,16 @@ export class RunningBroker {
       settings: settingsOf(service),
       hooks: this.hooksOf(service),
       onError: (error) => this.failed(error),
-      onIncident: (incident) => log.incident(incident),
+      onIncident: (incident) => {
+        log.incident(incident);
+        const isShort = this.store.figures().sessionBytes > this.limits.maxSessionBytes * SHARES.backlog;
+        if (incident.reason === 'quotaExceeded' && isShort) this.reportBudget(log);
+      },
     });
+  }
+
+  get limits(): StoreLimits {
+    return this.service.limits;
   }
 
   /** Applies an edit. Returns false if it needs another store, and so a new broker. */
@@ -159,6 +175,15 @@ export class RunningBroker {
         this.failed(error);
       }
     }
+  }
+
+  private reportBudget(log: BrokerLog): void {
+    const { store, limits } = this;
+    if (!this.budgetThrottle.allows(performance.now())) return;
+    Promise.resolve(store.largest(namedSessions)).then(
+      (largest) => log.shortBudget(limits.maxSessionBytes, store.figures(), largest),
+      (error: unknown) => this.failed(error),
+    );
   }
 
   private hooksOf({ pipelines, acl }: PreparedService): PacketHooks {

@@ -2,6 +2,8 @@
 // `inflight:ID` when it gets a packet identifier, and is deleted when the client has acknowledged it. A proxy only ever
 // holds copies.
 
+import { SHORT_QUEUE } from '../../store/budget.ts';
+
 export const queues = /* lua */ `
 -- These bound what a proxy holds for a client that does not read.
 local MAX_INFLIGHT, MAX_INFLIGHT_BYTES = 1000, 1024 * 1024
@@ -89,17 +91,28 @@ local function mayMiss(session)
   return limits.skipsAbsent and (not session.node or session.hasMissed)
 end
 
-local function isFull(session, size)
-  local share = limits.skipsAbsent and not mayMiss(session) and CONNECTED_BACKLOG_SHARE or BACKLOG_SHARE
-  local hasBacklog = not session.node or session.bytes + session.count * ENTRY_BYTES > BACKLOG_BYTES
-  return exceedsQueue(session, size) or (hasBacklog and not hasRoom(size, share))
+-- As shareOfAbsent() in store/budget.ts.
+local function shareOfAbsent(length, bytes)
+  local load = math.min(1, math.max(length / ${SHORT_QUEUE.messages}, bytes / (limits.maxSessionBytes * ${SHORT_QUEUE.part})))
+  return SHARES.shortQueue - load * (SHARES.shortQueue - SHARES.backlog)
+end
+
+-- 'planned' are the bytes that other queues are about to take for the same message.
+local function isFull(session, size, planned)
+  if exceedsQueue(session, size) then return true end
+  if not session.node then
+    if hasRoom(size, SHARES.backlog) then return false end
+    return not hasRoom(size + (planned or 0), shareOfAbsent(session.count, session.bytes + size))
+  end
+  local share = limits.skipsAbsent and not session.hasMissed and SHARES.connectedBacklog or SHARES.backlog
+  return session.bytes + session.count * ENTRY_BYTES > BACKLOG_BYTES and not hasRoom(size, share)
 end
 
 -- Removes expired messages from the head of a full queue, and with 'evict' any others. Returns whether there is room.
-local function makeRoom(session, size, evict)
+local function makeRoom(session, size, evict, planned)
   local freed, least = 0, session.count - MAX_EVICTED
   -- When the store as a whole is short of room, a queue gives up no more than it is about to get.
-  while session.count > least and (exceedsQueue(session, size) or (freed < size and isFull(session, size))) do
+  while session.count > least and (exceedsQueue(session, size) or (freed < size and isFull(session, size, planned))) do
     local text = call('LINDEX', 'queue:' .. session.id, 0)
     local entry = text and cjson.decode(text)
     if not entry or not (evict or isExpired(entry)) then return false end

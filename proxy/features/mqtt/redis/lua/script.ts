@@ -2,6 +2,7 @@
 // every subscriber or in none, and two proxies never both own a client id.
 // ARGV[1] holds a batch of operations as JSON (protocol.ts), and the other arguments are the bodies of their messages.
 
+import { clock } from './clock.ts';
 import { groups } from './groups.ts';
 import { queues } from './queues.ts';
 import { retainedIndex } from './retained-index.ts';
@@ -11,9 +12,14 @@ import { state } from './state.ts';
 import { subscriptions } from './subscriptions.ts';
 
 const operations = /* lua */ `
-local fullQueue
--- Some of the sessions that have missed a message in this run, for the log.
-local missedBy, MAX_NAMED = {}, 10
+-- Some of the sessions that had no room for a message in this run, for the log.
+local fullQueues, MAX_NAMED = {}, 10
+
+local function reportFull(session, size, outcome)
+  if #fullQueues == MAX_NAMED then return end
+  local limit = exceedsQueue(session, size) and 'queue' or 'budget'
+  table.insert(fullQueues, { clientId = session.id, outcome = outcome, limit = limit })
+end
 
 -- A client with overlapping subscriptions gets a message once, at the highest of their QoS levels (3.3.4).
 local function targetsOf(message, publisher)
@@ -53,17 +59,17 @@ local function admits(message, targets)
   local evict, bytes = limits.whenQueueFull == 'dropOldest', 0
   for _, target in ipairs(targets) do
     if target.qos > 0 then
-      if makeRoom(target.session, message.size, evict) then
+      if makeRoom(target.session, message.size, evict, bytes) then
         bytes = bytes + ENTRY_BYTES
       elseif evict or mayMiss(target.session) or target.session.expirySeconds == 0 then
         target.overflows = true
       else
-        fullQueue = target.session.id
+        reportFull(target.session, message.size, 'refused')
         return false
       end
     end
   end
-  return bytes == 0 or (not outOfMemory and hasRoom(bytes + message.size, 1))
+  return bytes == 0 or (not outOfMemory and hasRoom(bytes + message.size, SHARES.live))
 end
 
 -- While one proxy has a will in its pipeline, the client can return at another and replace its retained state.
@@ -95,7 +101,7 @@ local function publish(message, publisher)
       drop('queueFull')
       if mayMiss(session) then
         session.hasMissed = session.count > 0 or nil
-        if #missedBy < MAX_NAMED then table.insert(missedBy, session.id) end
+        reportFull(session, message.size, 'missed')
       elseif limits.whenQueueFull == 'refuse' then
         table.insert(overflowing, session)
       end
@@ -138,8 +144,25 @@ function run.terminate(wish)
   return session and true
 end
 
+function run.capExpiry(page) return { cursor = capExpiry(page.cursor) } end
+
+local function idsAfter(id) return call('ZRANGEBYLEX', 'sessions', id and '(' .. id or '-', '+', 'LIMIT', 0, 1000) end
+
+function run.sizes(query)
+  local ids, sizes = idsAfter(query.after), {}
+  for _, id in ipairs(ids) do
+    local session = sessionOf(id)
+    if session then
+      local bytes = session.bytes + session.count * ENTRY_BYTES + session.subscriptions * subscriptionBytes(session, '')
+      table.insert(sizes, { clientId = id, bytes = bytes })
+    end
+  end
+  table.sort(sizes, function(a, b) return a.bytes > b.bytes end)
+  return { sizes = sizes[1] and { unpack(sizes, 1, math.min(#sizes, query.count)) }, after = ids[1000] }
+end
+
 function run.list(query)
-  local ids = call('ZRANGEBYLEX', 'sessions', query.after and '(' .. query.after or '-', '+', 'LIMIT', 0, 1000)
+  local ids = idsAfter(query.after)
   local found = {}
   for _, id in ipairs(ids) do
     if string.find(id, query.contains, 1, true) then table.insert(found, id) end
@@ -170,6 +193,7 @@ function run.summary(query)
 end
 
 function run.tick()
+  tickClock()
   sweep()
   return {
     unfinished = commandsLeft <= 0,
@@ -177,7 +201,7 @@ function run.tick()
     sequence = totals.sequence,
     figures = {
       sessions = call('ZCARD', 'sessions'), subscriptions = totals.subscriptions,
-      queuedMessages = totals.queuedMessages, queuedBytes = queuedBytes(),
+      queuedMessages = totals.queuedMessages, queuedBytes = queuedBytes(), sessionBytes = sessionBytes(),
       retainedMessages = call('HLEN', 'retained'), retainedBytes = totals.retainedBytes,
     },
   }
@@ -193,7 +217,7 @@ function run.wait() end
 function run.retire(wish) call('ZADD', 'nodes', 'XX', 0, wish.node) end
 function run.leave() removeNode(me) end
 
-call('ZADD', 'nodes', now + request.leaseMs, me)
+call('ZADD', 'nodes', serverNow + request.leaseMs, me)
 local results = {}
 for at, operation in ipairs(request.operations) do
   if at > 1 and commandsLeft <= 0 then break end
@@ -208,9 +232,11 @@ saveMessages()
 saveIndex()
 saveState()
 table.insert(mine, 1, cjson.encode({
-  results = results, drops = drops, fullQueue = fullQueue, missedBy = missedBy[1] and missedBy, unfinished = unfinished,
+  results = results, drops = drops, fullQueues = fullQueues[1] and fullQueues, unfinished = unfinished, now = now,
 }))
 return mine
 `;
 
-export const script = [state, queues, subscriptions, groups, retainedIndex, retained, sessions, operations].join('');
+export const script = [state, clock, queues, subscriptions, groups, retainedIndex, retained, sessions, operations].join(
+  '',
+);

@@ -188,6 +188,7 @@ local function detach(session, reason)
   if reason then tell(session.node, { kind = 'end', connection = session.connection, reason = reason }) end
   call('SREM', 'clients:' .. session.node, session.id)
   session.node, session.connection = nil, nil
+  session.expirySeconds = math.min(session.expirySeconds, limits.maxSessionExpirySeconds)
   if session.expirySeconds == 0 then return discard(session) end
   presenceChanged(session)
   session.expiresAt = now + session.expirySeconds * 1000
@@ -204,6 +205,15 @@ local function terminate(session, reason)
   if not session.ended then discard(session) end
 end
 
+-- Stored sessions take no room from a clean one.
+local function hasPlaceFor(wish, previous)
+  local others = call('ZCARD', 'sessions') - (previous and 1 or 0)
+  if others < limits.maxSessions or wish.expirySeconds > 0 then return others < limits.maxSessions end
+  local connected = 0
+  for _, node in ipairs(call('ZRANGE', 'nodes', 0, -1)) do connected = connected + call('SCARD', 'clients:' .. node) end
+  return connected < limits.maxSessions
+end
+
 local function open(wish)
   local id, previous = wish.clientId, liveSession(wish.clientId)
   local holder = sessions[id]
@@ -214,15 +224,17 @@ local function open(wish)
   if wish.sparesOthers and holder and not isOwner and (holder.node or (holder.reservedUntil or holder.expiresAt) > now) then
     return 'ofAnotherUser'
   end
-  local isNewcomer = not previous and not wish.isRepeated
-  if isNewcomer and (not admitsNewcomer(0) or call('ZCARD', 'sessions') >= limits.maxSessions) then return false end
+  local isReturning = wish.isRepeated or (previous and previous.expirySeconds > 0) or nil
+  local keepsItsPlace = isReturning or (previous and wish.expirySeconds == 0)
+  local share = keepsItsPlace and SHARES.live or shareOfSession(wish.expirySeconds, false)
+  if not keepsItsPlace and not (admitsState(0, share) and hasPlaceFor(wish, previous)) then return false end
   local will = wish.will
   if will then
     will.size = #ARGV[wish.body]
     local growth = will.size - (previous and previous.will and previous.will.size or 0)
     -- A client that comes to empty its queue is what frees memory, so it is never kept out.
     local isWelcome = wish.isRepeated or (previous and previous.count > 0)
-    if growth > 0 and not isWelcome and not admitsNewcomer(growth) then return false end
+    if growth > 0 and not isWelcome and not admitsState(growth, share) then return false end
   end
   if previous and previous.node then detach(previous, 'takenOver') end
   if sessions[id] and (wish.cleanStart or not isOwner or holder.expiresAt <= now) then discard(holder) end
@@ -239,7 +251,7 @@ local function open(wish)
   if tonumber(call('ZSCORE', 'will-times', id) or math.huge) <= now then fireWill(session) else cancelWill(session) end
   session.node, session.connection, session.expiresAt = me, wish.connection, nil
   setUser(session, wish)
-  session.address = wish.address
+  session.address, session.isReturning = wish.address, isReturning
   session.expirySeconds, session.receiveMaximum = wish.expirySeconds, wish.receiveMaximum
   if will then
     session.will, will.message = will, newMessage(ARGV[wish.body])
@@ -258,8 +270,24 @@ local function open(wish)
   return result
 end
 
-local function eachDue(key, act)
-  for _, name in ipairs(call('ZRANGEBYSCORE', key, 0, now, 'LIMIT', 0, 2000)) do
+-- Applies a lowered limit on the expiry to a page of the stored sessions. Returns the cursor of the next page, if any.
+local function capExpiry(cursor)
+  local limit = limits.maxSessionExpirySeconds
+  local isApplied = totals.appliedExpiry >= 0 and totals.appliedExpiry <= limit
+  local page = isApplied and { '0', {} } or call('ZSCAN', 'session-expiry', cursor, 'COUNT', 1000)
+  for id in each(page[2]) do
+    local session = liveSession(id)
+    if session and session.expiresAt and session.expirySeconds > limit then
+      session.expiresAt, session.expirySeconds = session.expiresAt - (session.expirySeconds - limit) * 1000, limit
+      call('ZADD', 'session-expiry', session.expiresAt, id)
+    end
+  end
+  if page[1] ~= '0' then return page[1] end
+  totals.appliedExpiry = limit
+end
+
+local function eachDue(key, act, dueAt)
+  for _, name in ipairs(call('ZRANGEBYSCORE', key, 0, dueAt or now, 'LIMIT', 0, 2000)) do
     if commandsLeft <= 0 then return end
     act(name)
   end
@@ -289,7 +317,7 @@ local function removeNode(node)
 end
 
 local function sweep()
-  eachDue('nodes', removeNode)
+  eachDue('nodes', removeNode, serverNow)
   eachDueSession('will-times', fireWill)
   while commandsLeft > 0 do
     local id = call('SPOP', 'postponed')

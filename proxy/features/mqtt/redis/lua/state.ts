@@ -2,14 +2,14 @@
 // docs/operations/mqtt-storage.md lists the keys. They are a released format: a change that an older script would misread needs a
 // new `FORMAT` and a migration.
 
+import { SHARES } from '../../store/budget.ts';
+
 const FORMAT = '1';
 
 export const state = /* lua */ `
 local prefix = string.sub(KEYS[1], 1, -#'state' - 1)
 local request = cjson.decode(ARGV[1])
 local me, limits = request.node, request.limits
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
 -- The server does nothing else during a script, so long jobs stop after this many commands and continue in the next.
 local commandsLeft = 10000
@@ -35,6 +35,7 @@ end
 local totals = {
   sequence = 0, subscriptions = 0, queuedMessages = 0,
   messageBytes = 0, retainedBytes = 0, willBytes = 0, subscriptionBytes = 0,
+  clockLead = 0, lastTick = 0, appliedExpiry = -1,
 }
 local storedTotals = {}
 for name, value in each(call('HGETALL', 'state')) do
@@ -65,18 +66,23 @@ end
 
 -- What a place in a queue costs besides the body.
 local ENTRY_BYTES = 128
--- The shares of maxSessionBytes that backlogs, and new sessions and subscriptions, may fill.
-local BACKLOG_SHARE, CONNECTED_BACKLOG_SHARE, NEWCOMER_SHARE = 0.75, 0.8, 0.875
+-- The shares of maxSessionBytes (store/budget.ts).
+local SHARES = cjson.decode('${JSON.stringify(SHARES)}')
 
 local function queuedBytes()
   return totals.messageBytes - totals.retainedBytes - totals.willBytes + totals.queuedMessages * ENTRY_BYTES
 end
 
-local function hasRoom(bytes, share)
-  return queuedBytes() + totals.willBytes + totals.subscriptionBytes + bytes <= limits.maxSessionBytes * share
-end
+local function sessionBytes() return queuedBytes() + totals.willBytes + totals.subscriptionBytes end
 
-local function admitsNewcomer(bytes) return not outOfMemory and hasRoom(bytes, NEWCOMER_SHARE) end
+local function hasRoom(bytes, share) return sessionBytes() + bytes <= limits.maxSessionBytes * share end
+
+local function admitsState(bytes, share) return not outOfMemory and hasRoom(bytes, share) end
+
+-- The share up to which a session is admitted, and gets new subscriptions.
+local function shareOfSession(expirySeconds, isReturning)
+  return expirySeconds == 0 and SHARES.clean or isReturning and SHARES.returning or SHARES.newcomer
+end
 
 local drops = {}
 local function drop(reason) drops[reason] = (drops[reason] or 0) + 1 end

@@ -88,7 +88,8 @@ local function subscribe(session, written, options)
   local isFirst = call('HEXISTS', 'subscriptions:' .. session.id, written) == 0
   if isFirst then
     if session.subscriptions >= limits.maxSubscriptions then return end
-    if not admitsNewcomer(subscriptionBytes(session, written)) then return end
+    local share = shareOfSession(session.expirySeconds, session.isReturning)
+    if not admitsState(subscriptionBytes(session, written), share) then return end
     countSubscription(session, written, options, 1)
   end
   local text, isShared = cjson.encode(options), written ~= options.filter
