@@ -45,7 +45,12 @@ export class AbandonedWorkflows {
   }
 }
 
+/** Takes the verdict of a step on a reused response: whether the step could be built from it, and got no 401. */
+export type ReuseVerdicts = (step: object, isAccepted: boolean) => void;
+
 export class Workflow {
+  /** By the namespace of each step with `reuse` that has run. Null = none. */
+  reused: Map<string, ReuseVerdicts> | null = null;
   /** The calls that steps have made, or are about to make. */
   calls = 0;
   isBegun = false;

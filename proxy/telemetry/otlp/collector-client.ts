@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Collector } from '#proxy/common/contract/units/collector.ts';
 import { bytesFields, lastField, numberField } from '#proxy/common/primitives/protobuf.ts';
+import { retryAfterMs } from '#proxy/common/primitives/retry-after.ts';
 import { connectHttp2, type Http2Client } from '#proxy/common/process/http2-client.ts';
 import { type Outbound, responseTo } from '#proxy/common/process/outbound.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
@@ -136,16 +137,11 @@ function explained(error: NodeJS.ErrnoException): Error {
 
 function checkStatus(status: number, retryAfter: string | undefined): void {
   if (status >= 200 && status < 300) return;
-  const wait = retryableStatuses.has(status) ? (delayOf(retryAfter) ?? 0) : null;
+  const wait = retryableStatuses.has(status) ? (retryAfterMs(retryAfter, Date.now()) ?? 0) : null;
   throw new ExportError(`the collector responded with status ${status}`, wait);
 }
 
 /** RFC 9110 10.2.3: seconds, or a date. */
-function delayOf(retryAfter: string | undefined): number | null {
-  const ms = retryAfter?.includes(' ') ? Date.parse(retryAfter) - Date.now() : Number(retryAfter) * 1000;
-  return Number.isNaN(ms) ? null : Math.max(0, ms);
-}
-
 function grpcClient(
   collector: Collector,
   { path, rejectedIn }: { readonly path: string; readonly rejectedIn: RejectedIn },
@@ -222,7 +218,8 @@ function checkCall(fields: IncomingHttpHeaders): void {
   const code = Number(fields['grpc-status']);
   if (code === 0) return;
   if (Number.isNaN(code)) throw new ExportError(noGrpc, null);
-  const asked = retryDelayIn(String(fields['grpc-status-details-bin'] ?? '')) ?? delayOf(fields['retry-after']);
+  const asked =
+    retryDelayIn(String(fields['grpc-status-details-bin'] ?? '')) ?? retryAfterMs(fields['retry-after'], Date.now());
   const isRetryable = retryableCodes.has(code) || (code === resourceExhausted && asked !== null);
   throw new ExportError(
     `the collector responded with gRPC status ${code}${codeNames.get(code) ?? ''}`,

@@ -52,11 +52,19 @@ export interface PrintedRequest {
   readonly size: number;
 }
 
+/** A template reads the response of an earlier node. */
+export interface ResponseRead {
+  readonly field: string;
+  /** The namespace of the response. Undefined if it is only known at run time, as with `index .responses "NAME"`. */
+  readonly source: string | undefined;
+}
+
 type Print<T = string> = (data: unknown) => T;
 
 export class RequestTemplate {
   /** The syntax tree of each template, by the path of its field. */
   readonly trees = new Map<string, Tree>();
+  readonly responseReads: ResponseRead[] = [];
   /** The items of `each`, or null for a step without a loop. Throws StepFieldError. */
   readonly items: Print<readonly unknown[]> | null;
   /** The value of `if`, or null for a step without a condition. Throws StepFieldError. */
@@ -111,6 +119,8 @@ export class RequestTemplate {
     try {
       tree = parseStrict(source);
       this.trees.set(field, tree);
+      for (const { names } of fieldsOf(tree))
+        if (names[0] === 'responses') this.responseReads.push({ field, source: names[1] });
       print = compile(tree);
     } catch (error) {
       throw error instanceof TemplateError ? new StepFieldError(field, error.message, { cause: error.cause }) : error;

@@ -1,8 +1,10 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { testContext, testRequest } from '#test/support/harness/pipeline-deps.ts';
-import { failedCall } from './call.ts';
+import { failedCall, type OnOutcome } from './call.ts';
 import { ReusedResponse } from './reuse.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -61,4 +63,88 @@ it('ends a call that hangs, so that a later request can try again', () => {
     vi.advanceTimersByTime(30_000);
   }
   expect(statuses).toEqual([504, 504]);
+});
+
+it('gives each request its own headers', () => {
+  const reused = keeping('a token');
+  reused.take()?.headers.set('Set-Cookie', 'user=ada');
+  expect(reused.take()?.headers.has('set-cookie')).toBe(false);
+});
+
+/** `source.answer` is the next answer of the token endpoint; null = the endpoint hangs. Tokens are numbered by call. */
+function tokenSource() {
+  const reused = new ReusedResponse(2 * 3_600_000, clock, []);
+  const source = { calls: 0, answer: {} as { status?: number; retryAfter?: string; text?: string } | null };
+  const send = (_: unknown, done: OnOutcome) => {
+    source.calls++;
+    const { status = 200, retryAfter, text = `t${source.calls}` } = source.answer ?? {};
+    const headers = retryAfter === undefined ? new HeaderList() : HeaderList.of(['Retry-After', retryAfter]);
+    const response = { status, reason: '', headers, body: new BufferBody(Buffer.from(text)) };
+    if (source.answer !== null) done({ result: status === 200 ? '' : 'failureCode', response, error: null });
+    return (cause: ProxyError) => done(failedCall('timeout', cause));
+  };
+  /** Makes one request after `ms`, and returns its token or the status of its failure. Each later step gives its verdict. */
+  const request = (ms: number, verdicts: readonly (readonly [step: object, isAccepted: boolean])[] = []): string => {
+    vi.advanceTimersByTime(ms);
+    let response = reused.take();
+    if (response === null) reused.join(testContext(testRequest()), send, (outcome) => (response = outcome.response));
+    if (response === null) vi.advanceTimersByTime(2000);
+    for (const [step, isAccepted] of verdicts) reused.verdicts()(step, isAccepted);
+    let token = String(response?.status);
+    if (response?.status === 200) wholeResponse(response, (_, data) => (token = data.toString()));
+    return token;
+  };
+  return { source, request };
+}
+
+describe('a response that a later step rejects', () => {
+  const [crm, bank] = [{}, {}];
+
+  it('is replaced by the next request, and kept for good once a fresh one is accepted', () => {
+    const { request } = tokenSource();
+    expect([request(0, [[crm, false]]), request(0, [[crm, true]]), request(3_600_000)]).toEqual(['t1', 't2', 't2']);
+  });
+
+  it.each([100, 1000, 15_000, 200_000])('causes at most 15 calls in an hour of requests that are %i ms apart', (ms) => {
+    const { source, request } = tokenSource();
+    for (let time = 0; time <= 3_600_000; time += ms)
+      request(ms, [
+        [bank, true],
+        [crm, false],
+      ]);
+    expect(source.calls).toBeLessThanOrEqual(15);
+    expect(source.calls).toBeGreaterThan(10);
+  });
+
+  it('has the shortest pause again once the rejecting step has accepted a response', () => {
+    const { source, request } = tokenSource();
+    for (let second = 0; second < 3600; second++) request(1000, [[crm, false]]);
+    request(600_000, [[crm, true]]);
+    const before = source.calls;
+    for (let second = 0; second < 12; second++) request(1000, [[crm, false]]);
+    expect(source.calls - before).toBe(2);
+  });
+
+  it.each([{ status: 503 }, { text: '{"error":"temporarily_unavailable"}' }, null])(
+    'still serves while its source answers %j',
+    (answer) => {
+      const { source, request } = tokenSource();
+      request(0, [[crm, false]]);
+      source.answer = answer;
+      expect(new Set(Array.from({ length: 60 }, () => request(1000)))).toEqual(new Set(['t1']));
+      source.answer = { text: 'fresh' };
+      expect(request(600_000)).toBe('fresh');
+    },
+  );
+});
+
+it.each([
+  ['30', 30_000],
+  ['Thu, 01 Jan 2037 00:00:00 GMT', 600_000],
+])('makes no call for as long as `Retry-After: %s` asks, within a bound', (retryAfter, ms) => {
+  const { source, request } = tokenSource();
+  source.answer = { status: 429, retryAfter };
+  expect(request(0)).toBe('429');
+  source.answer = {};
+  expect({ before: request(ms - 1), after: request(1) }).toEqual({ before: '429', after: 't2' });
 });

@@ -34,7 +34,7 @@ import { answerFailedCall, keepPersonal, statusAfter } from './combining.ts';
 import { Loop } from './loop.ts';
 import { isObserved, StepNotices } from './notices.ts';
 import { RequestAssembler } from './step-request.ts';
-import { type PrintedRequest, RequestTemplate, StepFieldError } from './request-template.ts';
+import { type PrintedRequest, RequestTemplate, type ResponseRead, StepFieldError } from './request-template.ts';
 import type { BodyWait } from './response-body.ts';
 import { ReusedResponse } from './reuse.ts';
 
@@ -103,12 +103,13 @@ export class StepNode implements Step {
   }
 
   private begin(ctx: Context): ResultOrToken {
+    const workflow = (ctx.shared.workflow ??= new Workflow(this.deps.abandoned));
     const kept = this.reusedFor(ctx)?.take() ?? null;
     if (kept !== null) {
       ctx.response = kept;
+      this.offerVerdicts(ctx);
       return this.notices.withoutCall(ctx, 'reused');
     }
-    const workflow = (ctx.shared.workflow ??= new Workflow(this.deps.abandoned));
     const run = (): ResultOrToken => this.bodies.read(ctx, (bodies) => this.build(ctx, workflow, bodies));
     const begins = !this.isSafe && !workflow.isBegun;
     const client = begins && this.parts.siblings.readsClientBody ? ctx.requests.get(defaultNamespace) : undefined;
@@ -131,6 +132,23 @@ export class StepNode implements Step {
     const created = new ReusedResponse(node.reuse, this.clock, pools);
     this.reused = [created, ...this.reused.slice(0, 1)];
     return created;
+  }
+
+  /** Lets later steps report whether the response that this step has reused still works. */
+  private offerVerdicts(ctx: Context): void {
+    const reused = this.reusedFor(ctx);
+    const { workflow } = ctx.shared;
+    if (reused !== null && workflow !== null)
+      (workflow.reused ??= new Map()).set(this.parts.node.namespace, reused.verdicts());
+  }
+
+  /** Reports on each reused response that the step's `field`, or a field within it, reads. */
+  private judgeReused(ctx: Context, field: string, isAccepted: boolean): void {
+    for (const [namespace, report] of ctx.shared.workflow?.reused ?? []) {
+      const reads = ({ field: reader, source = namespace }: ResponseRead): boolean =>
+        reader.startsWith(field) && source === namespace;
+      if (this.template.responseReads.some(reads)) report(this, isAccepted);
+    }
   }
 
   describeFailure(ctx: Context, failure: ProxyError): ReturnType<Step['describeFailure']> {
@@ -278,6 +296,7 @@ export class StepNode implements Step {
     const reason = `${cause.field}: ${cause.message}`;
     const { code, status } = classify(cause);
     const failure = new ProxyError(code, `${this.title}: ${reason}`, { status, cause });
+    if (status >= 500) this.judgeReused(ctx, cause.field, false);
     // The messages of template functions may quote their arguments, which the console must not show.
     const isSafeToShow = cause.cause === undefined || cause.cause instanceof ValueFault;
     if (status >= 500)
@@ -290,6 +309,8 @@ export class StepNode implements Step {
   /** Leaves the response in the step's namespace. `index` is the item whose call has failed. */
   private finish(ctx: Context, { result, response, error }: CallOutcome, index: number | null): string {
     ctx.response = response;
+    if (error === null) this.judgeReused(ctx, 'request', response.status !== 401);
+    if (result === '') this.offerVerdicts(ctx);
     if (result === '' || (result === 'clientError' && ctx.aborted !== null)) return result;
     const status = error?.code === 'Overloaded' ? error.status : statusAfter(response.status);
     const code =
