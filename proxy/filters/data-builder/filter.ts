@@ -3,6 +3,7 @@
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { setMember } from '#proxy/toolkit/template/values.ts';
 import { parseYaml } from '#proxy/toolkit/template/formats/yaml.ts';
+import { dataFromResponses } from '#proxy/toolkit/template/http/template-data.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { dataBuilderSchema } from './schema.ts';
 
@@ -14,7 +15,8 @@ export const dataBuilder = defineFilter({
       readsResponse: template.readsResponse,
       states: template.states,
       handle(ctx) {
-        return template.run(ctx, ({ text, inserted }) => {
+        return template.run(ctx, ({ text, inserted, withoutResponses }) => {
+          if (withoutResponses !== undefined) dataFromResponses.add(ctx.data);
           setMember(ctx.data, spec.dataKey, parseYaml(text, { inserted }));
           return '';
         });

@@ -24,6 +24,8 @@ import { credentialTexts } from '#proxy/toolkit/credentials/credential-text.ts';
 import { awsLiteral, plainLiteral } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { checkPrintedPath } from '#proxy/toolkit/fields/path-match.ts';
 import { Signer } from '#proxy/toolkit/credentials/signature/signer.ts';
+import { keyedHeaders, type PrintedHeaders } from '#proxy/toolkit/template/http/keyed-headers.ts';
+import type { Output } from '#proxy/toolkit/template/template.ts';
 import { changesOf } from '#proxy/toolkit/template/http/template-changes.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
@@ -80,6 +82,8 @@ class RequestAdaptor implements FilterInstance<Result> {
       for (const path of [replace, addPrefix, replacePrefix?.replace, regexpReplace?.replace]) {
         if (path !== undefined) checkPrintedPath(ctx, this.source, path);
       }
+      const keyed = keyedHeaders(output, headerEditsIn);
+      if (keyed.length > 0) request.cacheKeyHeaders = [...(request.cacheKeyHeaders ?? []), ...keyed];
       return this.change(ctx, request, mergeChanges(this.changes, compileChanges(printed)));
     });
   }
@@ -131,6 +135,12 @@ class RequestAdaptor implements FilterInstance<Result> {
 }
 
 const empty = Buffer.alloc(0);
+
+function headerEditsIn(output: Output): PrintedHeaders {
+  const { del = [], set = {}, add = {} } = changesOf(requestChangesSchema, output).header ?? {};
+  const edits = [...del.map((name) => [name] as const), ...Object.entries(set), ...Object.entries(add)];
+  return Map.groupBy(edits, ([name]) => name.toLowerCase());
+}
 
 function signerOf(spec: SignSpec, scope: Pick<FilterScope, 'value'>): Signer {
   const isAws = spec.apiProvider === 'aws4';

@@ -14,6 +14,7 @@ import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
 import { Fault } from '#proxy/toolkit/template/errors.ts';
 import type { Output } from '#proxy/toolkit/template/template.ts';
 import { bodyField, fieldsOf, headersField, textField } from '#proxy/toolkit/template/http/built-message.ts';
+import { keyedHeaders, type PrintedHeaders } from '#proxy/toolkit/template/http/keyed-headers.ts';
 import { checkPrintedPath } from '#proxy/toolkit/fields/path-match.ts';
 import { FilterTemplate, failBuild } from '#proxy/toolkit/template/http/template-run.ts';
 import { type Dict, isDict } from '#proxy/toolkit/template/values.ts';
@@ -65,7 +66,13 @@ function build(output: Output, scope: FilterScope): PipelineRequest {
     headers,
     body: body.length === 0 ? null : new BufferBody(body),
     tunnel: null,
+    cacheKeyHeaders: keyedHeaders(output, headersIn),
   };
+}
+
+function headersIn(output: Output): PrintedHeaders {
+  const headers = headersField(fieldsOf(output));
+  return new Map(headers.names.map((name) => [name.toLowerCase(), headers.getAll(name.toLowerCase())]));
 }
 
 /** Both requests may be sent, so each gets its own copy of the body. */

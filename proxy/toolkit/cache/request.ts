@@ -94,7 +94,7 @@ export class CacheRequest {
     for (const { cacheKey } of used) this.variant += `\nclaims ${cacheKey}`;
   }
 
-  /** A step may name the user in any header. The key only gets a digest, because the values may be long or secret. */
+  /** A step or template may name the user in any header. The key only gets a digest, because the values may be long or secret. */
   separateByHeaders(names: readonly string[] | undefined, headers: HeaderList): void {
     if (names === undefined || names.length === 0) return;
     const fields = JSON.stringify(names.map((name) => [name, headers.getAll(name)]));

@@ -189,6 +189,7 @@ it.each([
   ['{{ toString .none }}', '`.none` is null'],
   ['is {{ .none }}', '`.none` is null'],
   ['{{ index .user "absent" }}', 'the result of `index` for `.user` is missing'],
+  ['{{ gt "5" 4 }}', '`gt` cannot order a number against text; convert the text with `float64`'],
   ['{{ list | first }}', 'the result of `first` is missing'],
   ['{{ $user := .user }}{{ $user.absent }}', '`$user.absent` is missing'],
   ['{{ .user }}', '`.user` is a list or an object; add `| toJson`'],

@@ -16,7 +16,7 @@ export interface BodyWait {
 }
 
 /** Bodies of these types may never end. */
-const streamType = /event-stream|\/grpc|ndjson|json-seq|stream\+json|x-mixed-replace/i;
+const streamType = /event-stream|\/grpc|ndjson|jsonl\b|json-?lines|json-seq|stream\+json|x-mixed-replace/i;
 
 /** `done` is called once, possibly before this returns. Cancelling the response's body ends the wait with an error. */
 export function awaitBody(response: PipelineResponse, wait: BodyWait, done: (error: ProxyError | null) => void): void {

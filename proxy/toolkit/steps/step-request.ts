@@ -7,6 +7,7 @@ import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { credentialText } from '#proxy/toolkit/credentials/credential-text.ts';
+import { keyedHeadersOf } from './cache-key.ts';
 import { escapeComponent, type PrintedRequest } from './request-template.ts';
 
 /** The forwarding headers that the gateway has written, the request ID, and the trace context. */
@@ -24,8 +25,8 @@ export class RequestAssembler {
   private readonly contentType: string;
   /** In lower case. */
   private readonly copied: ReadonlySet<string>;
-  /** The headers that the step writes or copies, in lower case. */
-  private readonly named: readonly string[];
+  /** The headers that caches add to their keys, in lower case. */
+  private readonly keyed: readonly string[];
   private readonly copiesHost: boolean;
 
   /** `values` are in base64, by `sourceId`. Throws if a value is missing or is not one line of text. */
@@ -36,7 +37,9 @@ export class RequestAssembler {
     const copied = new Set([...alwaysCopied, ...copyHeaders.map((name) => name.toLowerCase())]);
     this.copiesHost = copied.delete('host');
     this.copied = copied;
-    this.named = [...Object.keys(headers), ...copyHeaders].map((name) => name.toLowerCase()).toSorted();
+    this.keyed = keyedHeadersOf(request)
+      .map((name) => name.toLowerCase())
+      .toSorted();
     const resolve = (fields: StepRequest['query'], encode: (text: string) => string): Pairs =>
       Object.entries(fields ?? {}).flatMap(([name, field]) => {
         if (!isElsewhere(field)) return [];
@@ -60,6 +63,8 @@ export class RequestAssembler {
     }
     if (body !== null) headers.set('Content-Type', this.contentType);
     const authority = this.copiesHost ? (client?.authority ?? '') : '';
+    // An earlier filter may have filled one of the headers that are always copied from a response.
+    const inherited = client?.cacheKeyHeaders?.filter((name) => this.copied.has(name));
     const request: PipelineRequest = {
       method: this.method,
       target,
@@ -69,7 +74,7 @@ export class RequestAssembler {
       body: body === null ? null : new BufferBody(body),
       tunnel: null,
       host: authority === '' ? 'ofPool' : 'own',
-      cacheKeyHeaders: this.named,
+      cacheKeyHeaders: inherited === undefined ? this.keyed : [...this.keyed, ...inherited],
     };
     return withHeaders(request, printed);
   }

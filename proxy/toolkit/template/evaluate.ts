@@ -6,6 +6,7 @@ import { TemplateError, Fault } from './errors.ts';
 import type { Func, Functions } from './functions/define.ts';
 import { spend, spendText } from './limits.ts';
 import type { Inserted } from './formats/yaml-places.ts';
+import { responseUse } from './response-use.ts';
 import type { Command, NumberConstant, Operand, Pipeline } from './tree.ts';
 import {
   JsonNumber,
@@ -26,6 +27,10 @@ export interface Run {
   out: string;
   /** Printed values with characters that have a meaning in YAML. */
   readonly inserted: Inserted[];
+  /** The output without the parts that depend on a response. Null unless the host asks for it. */
+  readonly withoutResponses: Pick<Run, 'out' | 'inserted'> | null;
+  /** The slots of the variables that have got a value which depends on a response. */
+  slotsFromResponses: Set<number> | null;
   depth: number;
   /** Current offset in the template, for error messages. */
   at: number;
@@ -50,7 +55,7 @@ export class Evaluator {
     const last = value as Eval;
     const [slot] = variables;
     if (slot === undefined) return last;
-    return (run) => (run.variables[slot] = last(run));
+    return changingVariable(slot, (run) => (run.variables[slot] = last(run)));
   }
 
   /** What a command hands to the `next` one. Null becomes undefined, because Go does not distinguish them here. */
@@ -101,7 +106,11 @@ export class Evaluator {
         return path((run) => run.dot, operand.names, operand.at);
       case 'variable': {
         const { slot, names, at } = operand;
-        return path((run) => run.variables[slot], names, at);
+        const read: Eval = (run) => {
+          responseUse.isActive ||= run.slotsFromResponses?.has(slot) === true;
+          return run.variables[slot];
+        };
+        return path(read, names, at);
       }
       case 'function':
         return this.call(operand.name, [], { piped: null, at: operand.at });
@@ -138,7 +147,9 @@ export class Evaluator {
     const paramOf = (index: number): Param => params[index] ?? (rest as Param);
     const values = args.map((operand, index) => this.argument(name, operand, paramOf(index)));
     if (piped !== null) values.push(converted(piped, paramOf(args.length), at));
-    return invoke(definition, values, { isPiped: piped !== null, at });
+    const result = invoke(definition, values, { isPiped: piped !== null, at });
+    const [map] = args;
+    return map?.kind === 'variable' && changesMap.test(name) ? changingVariable(map.slot, result) : result;
   }
 
   /** Returns the first decisive value and does not evaluate the others. */
@@ -189,6 +200,18 @@ export class Evaluator {
       return member.read(object as never, ...(converted as never[]));
     };
   }
+}
+
+/** These functions change the map that is their first argument. */
+const changesMap = /^(?:set|unset|(?:mustM|m)erge\w*)$/;
+
+/** Notes it if `change` makes the variable depend on a response. */
+function changingVariable(slot: number, change: Eval): Eval {
+  return (run) => {
+    const value = change(run);
+    if (responseUse.isActive) (run.slotsFromResponses ??= new Set()).add(slot);
+    return value;
+  };
 }
 
 function path(base: Eval, names: readonly string[], at: number): Eval {

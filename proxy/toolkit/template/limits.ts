@@ -25,6 +25,8 @@ export interface Host {
   random(): number;
   /** `debug`, `info`, `warn` or `error`. */
   log(level: string, text: string): void;
+  /** The output is to have `withoutResponses`. */
+  readonly tracksResponses?: boolean;
   /** Called when an action has printed `<no value>`. */
   readonly onMissing?: ((action: Node) => void) | undefined;
 }

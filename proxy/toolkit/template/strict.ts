@@ -4,7 +4,7 @@
 
 import { compareDecimals, type Decimal, parseDecimal } from '#proxy/common/primitives/decimal.ts';
 import { readFloat } from './constants.ts';
-import { Fault } from './errors.ts';
+import { Fault, TypeFault } from './errors.ts';
 import { type Eval, Evaluator } from './evaluate.ts';
 import { sprint } from './formats/format.ts';
 import { func, type Func, variadic } from './functions/define.ts';
@@ -12,7 +12,7 @@ import { functionProblem, functions } from './functions/index.ts';
 import { parse } from './parse.ts';
 import { compileTree, runOn } from './template.ts';
 import type { Command, Operand, Pipeline, Tree } from './tree.ts';
-import { isDict, isTrue, JsonNumber, kindOf, memberOf, stringOf } from './values.ts';
+import { isDict, isTrue, JsonNumber, isNumber, kindOf, memberOf, stringOf } from './values.ts';
 
 /** A value is missing, or does not fit its place. The message only quotes the template, so a console may show it. */
 export class ValueFault extends Fault {
@@ -96,6 +96,7 @@ const strictFunctions = {
   ...functions,
   ...Object.fromEntries(['add', 'add1', 'sub', 'mul'].map((name) => [name, requiringIntegers(name)])),
   ...Object.fromEntries(['slice', 'mustSlice'].map((name) => [name, keepingEmptyList(name)])),
+  ...Object.fromEntries(['lt', 'le', 'gt', 'ge'].map((name) => [name, refusingMixedTypes(name)])),
   // Sprig's `default` would turn a client's `false` into the default `true`.
   default: variadic(['any'], 'any', (fallback, ...[given = null]) =>
     given === false || isTrue(given) ? given : fallback,
@@ -113,6 +114,19 @@ const strictFunctions = {
 function keepingEmptyList(name: string): Func {
   const definition = functions[name] as Func;
   return { ...definition, call: (...values) => definition.call(...values) ?? [] };
+}
+
+/** Other templates order a body's number against text as text, so a client could skip a check by sending `"10000"`. */
+function refusingMixedTypes(name: string): Func {
+  const definition = functions[name] as Func;
+  const call = (...values: unknown[]): unknown => {
+    const number = values.find(isNumber);
+    if (number === undefined || values.every((value) => typeof value !== 'string')) return definition.call(...values);
+    const reason = `\`${name}\` cannot order a number against text; convert the text with \`float64\``;
+    // A ValueFault blames the client if either value is the client's. Against a literal, only its body can have another type.
+    throw number instanceof JsonNumber ? new ValueFault(reason) : new TypeFault(reason);
+  };
+  return { ...definition, call };
 }
 
 const minInt64: Decimal = { sign: -1, digits: '9223372036854775808', exponent: 19 };

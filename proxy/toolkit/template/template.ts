@@ -13,6 +13,7 @@ import { missingValuesPrinted, printed } from './formats/format.ts';
 import { functionProblem, functions } from './functions/index.ts';
 import { type Host, beginRun, host as currentHost, maxDepth, maxText, spend, spendText } from './limits.ts';
 import { parse } from './parse.ts';
+import { responseUse } from './response-use.ts';
 import type { Body, Node, Operand, Pipeline, Tree } from './tree.ts';
 import { Int, isTrue, kindOf, sortedEntries, typeOf } from './values.ts';
 import type { Inserted } from './formats/yaml-places.ts';
@@ -33,6 +34,8 @@ export interface Output {
   readonly text: string;
   /** Values with characters that have a meaning in YAML; see yaml.ts. */
   readonly inserted: readonly Inserted[];
+  /** The output without its parts that depend on a response. Absent if it has none, or if the host does not track them. */
+  readonly withoutResponses?: Output;
 }
 
 /** Throws TemplateError. */
@@ -49,7 +52,9 @@ export function compileTemplate(source: string, { leftDelim, rightDelim }: Templ
       beginRun(host);
       return runOn(data, tree, (run) => {
         execute(run);
-        return { text: run.out, inserted: run.inserted };
+        const { out: text, inserted, withoutResponses: rest } = run;
+        if (rest === null || rest.out.length === text.length) return { text, inserted };
+        return { text, inserted, withoutResponses: { text: rest.out, inserted: rest.inserted } };
       });
     },
   };
@@ -64,7 +69,18 @@ export function compileTree(tree: Tree, evaluator: Evaluator, compileAction: Com
 
 /** Runs compiled parts of `tree` with `data` as the dot. Throws TemplateError. */
 export function runOn<T>(data: unknown, tree: Tree, execute: (run: Run) => T): T {
-  const run: Run = { dot: data, variables: [data], out: '', inserted: [], depth: 0, at: 0 };
+  const withoutResponses = currentHost().tracksResponses === true ? { out: '', inserted: [] } : null;
+  const run: Run = {
+    dot: data,
+    variables: [data],
+    out: '',
+    inserted: [],
+    withoutResponses,
+    slotsFromResponses: null,
+    depth: 0,
+    at: 0,
+  };
+  responseUse.isActive = false;
   try {
     return execute(run);
   } catch (error) {
@@ -118,11 +134,12 @@ class Compiler {
 
   private list(nodes: readonly Node[]): Execute {
     const all = nodes.map((node) => this.node(node));
-    const [only] = all;
-    if (all.length === 1 && only !== undefined) return only;
     return (run) => {
+      // In a block whose condition has read a response, all nodes depend on that response.
+      const { isActive } = responseUse;
       for (let i = 0; i < all.length; i++) {
         const signal = (all[i] as Execute)(run);
+        responseUse.isActive = isActive;
         if (signal !== onward) return signal;
       }
       return onward;
@@ -248,6 +265,7 @@ class Compiler {
 
 function emit(run: Run, text: string): Signal {
   run.out += text;
+  if (run.withoutResponses !== null && !responseUse.isActive) run.withoutResponses.out += text;
   spend(1);
   if (run.out.length > maxText) spendText(run.out.length);
   return onward;
@@ -258,9 +276,10 @@ function emit(run: Run, text: string): Signal {
 const special = /["'\\:\0-\x1f\x7f]/;
 
 function insert(run: Run, text: string, authored: string): Signal {
-  const start = run.out.length;
   emit(run, text);
-  if (special.test(text)) run.inserted.push({ start, end: run.out.length, authored });
+  if (!special.test(text)) return onward;
+  for (const output of [run, responseUse.isActive ? null : run.withoutResponses])
+    output?.inserted.push({ start: output.out.length - text.length, end: output.out.length, authored });
   return onward;
 }
 

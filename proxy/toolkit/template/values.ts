@@ -187,6 +187,10 @@ export function compareNumbers(a: unknown, b: unknown): number | null {
   return left === null || right === null ? 0 : compareDecimals(left, right);
 }
 
+export function isNumber(value: unknown): boolean {
+  return digitsOf(value) !== null;
+}
+
 function digitsOf(value: unknown): string | null {
   if (value instanceof JsonNumber) return value.text;
   return typeof value === 'number' ? String(value) : (integerOf(value)?.toString() ?? null);

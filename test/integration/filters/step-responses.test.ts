@@ -28,6 +28,7 @@ const text = (value: unknown): string => `/text/${encodeURIComponent(JSON.string
 const [one, status, held] = [step('a', '/text/1'), step('b', '/status/{{ .params.id }}'), step('a', '/hold/a')];
 const secret = { valueFrom: { secretKeyRef: { name: 'keys', key: 'crm' } } };
 const login = (path: string) => step('a', path, { reuse: '1h' }, { method: 'POST', form: { id: secret } });
+const bearer = { headers: { Authorization: 'Bearer {{ .responses.a.JSONBody.token }}' } };
 const order = step(
   'a',
   text({
@@ -72,6 +73,16 @@ const workflows: Record<string, { flow: object[]; reply?: object; pool?: object;
   shared: { flow: [login('/hold/token'), step('b', '/api/{{ .params.id }}')] },
   flaky: { flow: [login('/flaky/token')] },
   expired: { flow: [login(text({ expires_in: '0' }))] },
+  revoked: { flow: [login(text({ token: 't' })), step('b', '/status/{{ .params.id }}', {}, bearer)] },
+  unrelated: { flow: [login(text({ token: 't' })), status] },
+  tokenless: { flow: [login(text({ error: 'busy' })), step('b', '/api', {}, bearer)] },
+  ordered: {
+    flow: [
+      step('a', text({ limit: 9000 })),
+      step('b', '/check', { if: 'gt .req.JSONBody.amount .responses.a.JSONBody.limit' }),
+    ],
+  },
+  followed: { flow: [held, step('b', '/audit')] },
   large: { flow: [login('/bytes/70000')] },
   edited: { flow: [step('b', '/hold/a', { if: 'eq .params.id "slow"' }), login('/token')] },
   lines: {
@@ -260,6 +271,30 @@ it('puts the responses of a loop into their items, and omits a field of each ite
   for (const items of [[], [200], [200, 200, 200]]) expect((await send('/lines', items)).status).toBe(502);
 });
 
+it.each([
+  { amount: 900, code: 200, isChecked: false },
+  { amount: 10_000, code: 200, isChecked: true },
+  { amount: '10000', code: 400, isChecked: false },
+])(
+  'answers $code to the amount $amount, which a condition orders against a number',
+  async ({ amount, ...expected }) => {
+    const { status: code } = await send('/ordered', { amount });
+    expect({ code, isChecked: app.lines().includes('GET /check') }).toEqual(expected);
+  },
+);
+
+it.each(['application/jsonl', 'application/x-jsonlines'])(
+  'runs the next step while a stream of %s goes on',
+  async (type) => {
+    const answer = ask('/followed');
+    const response = (await heldResponse()).setHeader('Content-Type', type);
+    response.write('1\n');
+    await app.call('GET /audit');
+    response.end('2\n');
+    expect((await answer).body).toBe('1\n2\n');
+  },
+);
+
 describe('`reuse`', () => {
   it('makes one call for all clients, which outlives the first client and begins no workflow', async () => {
     const first = connect(port, '127.0.0.1');
@@ -283,6 +318,17 @@ describe('`reuse`', () => {
   ])('does not keep the first response of %s', async (target, code, calls) => {
     for (const expected of [code, 200, 200]) expect((await ask(target)).status).toBe(expected);
     expect(app.calls).toHaveLength(calls);
+  });
+
+  it.each([
+    { target: '/revoked/200', code: 200, fetches: 1 },
+    { target: '/revoked/401', code: 401, fetches: 1 },
+    { target: '/unrelated/401', code: 401, fetches: 1 },
+    { target: '/tokenless', code: 503, fetches: 2 },
+  ])('fetches $fetches tokens for four requests to $target, and repeats none', async ({ target, code, fetches }) => {
+    for (let count = 0; count < 4; count++) expect((await ask(target)).status).toBe(code);
+    expect(app.lines().filter((line) => line.startsWith('POST'))).toHaveLength(fetches);
+    expect(app.lines().filter((line) => line.startsWith('GET'))).toHaveLength(code === 503 ? 0 : 4);
   });
 
   it('forgets the response after an edit of the Secret or the pool', async () => {

@@ -4,11 +4,15 @@ import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/p
 import { routeParams } from '#proxy/pipeline/route-params.ts';
 import { forbidSharing } from '#proxy/protocols/exchange/no-store.ts';
 import { parseJsonBody } from '../formats/json.ts';
+import { responseUse } from '../response-use.ts';
 import { type Dict, GoMap, setMember } from '../values.ts';
 import type { Bodies, Message } from './template-bodies.ts';
 import { RequestObject, ResponseObject } from './template-http.ts';
 
 const noEntries: ReadonlyMap<string, unknown> = new Map();
+
+/** The `data` of those requests in which a DataBuilder has stored something that depends on a response. */
+export const dataFromResponses = new WeakSet<object>();
 
 /** The initial value of `.`. */
 export class TemplateData extends GoMap {
@@ -37,12 +41,15 @@ export class TemplateData extends GoMap {
       case 'req':
         return this.request(ctx.requests.get('DEFAULT'));
       case 'resp':
+        responseUse.isActive = true;
         return this.response(ctx.responses.get('DEFAULT'));
       case 'requests':
         return dictOf(ctx.requests, (request) => this.request(request));
       case 'responses':
+        responseUse.isActive = true;
         return dictOf(ctx.responses, (response) => this.response(response));
       case 'data':
+        responseUse.isActive ||= dataFromResponses.has(ctx.data);
         return ctx.data;
       case 'claims':
         return (this.claims ??= parseJsonBody(this.readClaims()));

@@ -11,6 +11,7 @@ import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { textOfBytes } from '../bytes.ts';
+import { responseUse } from '../response-use.ts';
 import { Fault, LimitFault } from '../errors.ts';
 import { escapeQuery } from '../functions/builtin.ts';
 import { unescapeQuery } from '../functions/encoding.ts';
@@ -354,6 +355,7 @@ export class RequestObject extends MessageObject {
     const { headers, request, client } = this;
     // Requests that a template has built have no HTTP version.
     if (request.version !== undefined && (name === '*' || headers.has(name))) client.noteHeaderUse?.(name);
+    responseUse.isActive ||= request.cacheKeyHeaders?.some((keyed) => name === '*' || keyed === name) === true;
     return headers;
   }
 

@@ -81,9 +81,12 @@ export class FilterTemplate {
 
   private hostOf(ctx: RequestContext): Host {
     const { scope, compiled } = this;
-    return hostOf(ctx, scope, (action) =>
+    const host = hostOf(ctx, scope, (action) =>
       (this.missing ??= new MissingValues(compiled.template.tree, scope)).note(ctx, action),
     );
+    // The filters of a listener run before it is known whether the route has a cache.
+    const mayMeetCache = ctx.originalRequest !== null || ctx.ruleUnit === '';
+    return mayMeetCache ? { ...host, tracksResponses: true } : host;
   }
 
   private fail(ctx: RequestContext, error: Error): 'buildErr' {
