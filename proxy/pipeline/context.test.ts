@@ -4,7 +4,7 @@ import { nodesOf, startFlow, testContext, testPeer, testRequest } from '#test/su
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Context } from './context.ts';
-import { SharedState } from './shared-state.ts';
+import { fixedConfiguration, SharedState } from './shared-state.ts';
 import type { PipelineResponse, RequestContext } from './filter.ts';
 
 const gone = new ProxyError('ClientAbort', 'client left');
@@ -168,7 +168,7 @@ describe('interim responses', () => {
   it('go to the client until it disconnects or has its final response', () => {
     const sent: number[] = [];
     const origin = { peer: testPeer, startedAt: 0, inform: (status: number) => sent.push(status) };
-    const ctx = new Context(testRequest(), new SharedState(origin, '192.0.2.1', null));
+    const ctx = new Context(testRequest(), new SharedState(fixedConfiguration, origin, '192.0.2.1', null));
     ctx.inform(103, new HeaderList());
     ctx.close(null);
     ctx.inform(103, new HeaderList());

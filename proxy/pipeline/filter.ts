@@ -15,7 +15,7 @@ import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Regexp } from '#proxy/common/primitives/text/regexp.ts';
-import type { Forwarder, ForwarderSettings, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { Forwarder, ForwarderSettings, PoolHandle, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Edge } from './edge.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Background } from './background.ts';
@@ -48,7 +48,7 @@ export interface PipelineRequest extends RequestHead {
 export interface PipelineResponse extends ResponseHead {
   body: Body | null;
   /** The upstream that sent it, directly or through the cache. Absent if the gateway or a filter generated it. */
-  upstream?: Upstream | undefined;
+  upstream?: PoolHandle | undefined;
   /** The `Content-Security-Policy` fields that the upstream sent with an error, as opposed to those that filters add. */
   readonly upstreamSecurityPolicies?: readonly string[] | undefined;
   /** Created only for a WebAssembly module to change. While it is an empty 200, the request still goes to its backend. */
@@ -219,7 +219,7 @@ export interface RequestContext {
    * The version of a `scope.upstream()` with which this request was routed. Ask at the moment of each call, because an
    * edit may have given the pool other servers, which must not get this request's credentials.
    */
-  upstreamOf(upstream: Upstream): Upstream;
+  upstreamOf(pool: PoolHandle): Upstream;
   /** The trace context in the current headers of the client's request; null if there is none. */
   readonly traceContext: TraceContext | null;
   /** Null unless the gateway traces the request. */
@@ -285,7 +285,12 @@ export interface FilterScope {
   /** Namespace of the object that the pipeline belongs to. State may only be shared within it. Only while `create` runs. */
   readonly tenant: string;
   /** The upstream of the pool at that path in the spec (`pools[0]`). Throws if there is none, which is a bug. */
-  upstream(path: string): Upstream;
+  upstream(path: string): PoolHandle;
+  /**
+   * For calls that no request has caused, such as a periodic check. Null unless this build of the filter is live, because
+   * the pool of another configuration must not get the filter's credentials. Ask at the moment of each call.
+   */
+  liveUpstream(pool: PoolHandle): Upstream | null;
   /** False for a pool that the operator's version does not support. */
   hasUpstream(path: string): boolean;
   /** The text that a `sourced` field of the spec contains or refers to. Only while `create` runs. */

@@ -67,6 +67,10 @@ export class HeldFilter {
     yield* this.failingCalls?.states() ?? [];
   }
 
+  get isLive(): boolean {
+    return this.live > 0;
+  }
+
   activate(): void {
     if (this.live++ === 0) this.instance.activate?.();
   }

@@ -12,7 +12,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, Upstream } from '#proxy/upstream/upstream.ts';
 import { type Context, defaultNamespace, type FlowEnd, type RunningFlow } from './context.ts';
 import { DeferredNode } from './deferred-node.ts';
 import { type Edge, prevailingEdge } from './edge.ts';
@@ -64,7 +64,7 @@ export interface KeptUpstream {
 /** What is kept for the running requests of a pipeline that was replaced or removed. */
 export interface Retirement {
   /** The former versions of the upstreams that have changed, by the handle that filters have. */
-  readonly upstreams: Map<Upstream, KeptUpstream>;
+  readonly upstreams: Map<PoolHandle, KeptUpstream>;
   /** Called when the last of those requests has ended. */
   end(): void;
 }
@@ -167,9 +167,9 @@ export class PipelineInstance implements RunningFlow {
     return new PipelineInstance({ name, title, nodes, filters, data, now, hash, identifyingFilters });
   }
 
-  /** The version of `upstream` for this instance's requests. Undefined if that is still the current version. */
-  formerVersionOf(upstream: Upstream): Upstream | undefined {
-    return this.retirement?.upstreams.get(upstream)?.upstream;
+  /** The version of `pool` for this instance's requests. Undefined if that is still the current version. */
+  formerVersionOf(pool: PoolHandle): Upstream | undefined {
+    return this.retirement?.upstreams.get(pool)?.upstream;
   }
 
   get identifies(): boolean {

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, expectTypeOf, it } from 'vitest';
 import {
   buildPipeline,
   type Life,
@@ -224,6 +224,32 @@ describe('a replaced pipeline', () => {
 });
 
 describe('the scope of a filter', () => {
+  it('gives a pool that can only be called through a request, or while the filter is live', () => {
+    const scopes: FilterScope[] = [];
+    const deps = new TestDeps({
+      ...scriptedFilter({}),
+      create: (_, scope) => (scopes.push(scope), { handle: () => '' }),
+    });
+    const upstream = { name: 'pool' } as Upstream;
+    deps.upstreams.set('pool', upstream);
+    const [filter] = buildPipeline(
+      pipelineText({ filters: [{ name: 'a', upstreams: { url: 'pool' } }] }),
+      deps,
+    ).filters;
+    const [scope] = scopes as [FilterScope];
+    const pool = scope.upstream('url');
+    expectTypeOf(pool).not.toHaveProperty('send');
+    const prepared = scope.liveUpstream(pool);
+    filter?.activate();
+    const live = scope.liveUpstream(pool);
+    filter?.retire();
+    expect({ prepared, live, retired: scope.liveUpstream(pool) }).toEqual({
+      prepared: null,
+      live: upstream,
+      retired: null,
+    });
+  });
+
   it('keys shared counters by pipeline, filter and key', () => {
     const deps = new TestDeps({
       ...scriptedFilter({}),

@@ -6,7 +6,7 @@
 
 import { currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import { currentVersionOf, type PoolHandle, type Upstream } from '#proxy/upstream/upstream.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
@@ -21,6 +21,19 @@ export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
 
 export type RequestOrigin = Pick<Exchange, 'peer' | 'startedAt' | 'inform'>;
 
+/** The pipelines with which a request was routed. They keep the versions of their pools that an edit has replaced. */
+export interface RoutedConfiguration {
+  /** Undefined if the request's version of the pool is still the current one. */
+  formerVersionOf(pool: PoolHandle): Upstream | undefined;
+}
+
+/** For a request that runs a filter outside any proxy, where nothing is ever edited. */
+export const fixedConfiguration: RoutedConfiguration = { formerVersionOf: () => undefined };
+
+export function routedVersionOf(pool: PoolHandle, configuration: RoutedConfiguration): Upstream {
+  return configuration.formerVersionOf(pool) ?? currentVersionOf(pool);
+}
+
 const noNamespaces: readonly string[] = [];
 const noBranches: readonly FailedBranch[] = [];
 const noClaims: readonly Claims[] = [];
@@ -28,12 +41,12 @@ const noClaims: readonly Claims[] = [];
 /** RequestContext documents the fields that filters can see. */
 export class SharedState {
   readonly origin: RequestOrigin;
+  readonly configuration: RoutedConfiguration;
   readonly realIp: string;
   readonly cpu = currentAccount();
 
   // The request path sets these before a flow starts.
   requestId = '';
-  route: Pick<RequestContext, 'upstreamOf'> | null = null;
   sentTarget: string;
   sentAuthority: string;
   settledTarget: string | null = null;
@@ -75,7 +88,13 @@ export class SharedState {
   doneHooks: (() => void)[] | null = null;
 
   /** `sent` is the request as the client sent it. */
-  constructor(origin: RequestOrigin, realIp: string, sent: Pick<PipelineRequest, 'target' | 'authority'> | null) {
+  constructor(
+    configuration: RoutedConfiguration,
+    origin: RequestOrigin,
+    realIp: string,
+    sent: Pick<PipelineRequest, 'target' | 'authority'> | null,
+  ) {
+    this.configuration = configuration;
     this.origin = origin;
     this.realIp = realIp;
     this.sentTarget = this.loggedTarget = sent?.target ?? '';
@@ -87,8 +106,8 @@ export class SharedState {
 export abstract class SharedStateAccessors {
   abstract readonly shared: SharedState;
 
-  upstreamOf(upstream: Upstream): Upstream {
-    return this.shared.route?.upstreamOf(upstream) ?? upstream;
+  upstreamOf(pool: PoolHandle): Upstream {
+    return routedVersionOf(pool, this.shared.configuration);
   }
 
   get peer(): Peer {

@@ -5,7 +5,7 @@ import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { startFlow, testPeer, testRequest } from '#test/support/harness/pipeline-deps.ts';
 import { refusalToKeep } from './assembly/built-memory.ts';
 import { Context } from './context.ts';
-import { SharedState } from './shared-state.ts';
+import { fixedConfiguration, SharedState } from './shared-state.ts';
 import { AbandonedWorkflows, Workflow } from './workflow.ts';
 
 const left = new ProxyError('ClientAbort', 'the client has left');
@@ -17,7 +17,12 @@ function begin() {
   const warnings: string[] = [];
   const abandoned = new AbandonedWorkflows({ timer: clock.timer, warn: (_, message) => warnings.push(message) });
   const memory = connection();
-  const shared = new SharedState({ peer: { ...testPeer, memory }, startedAt: 0, inform() {} }, '', null);
+  const shared = new SharedState(
+    fixedConfiguration,
+    { peer: { ...testPeer, memory }, startedAt: 0, inform() {} },
+    '',
+    null,
+  );
   const ctx = new Context(testRequest(), shared);
   const { ends } = startFlow({ filters: [{ name: 'wait' }] }, { wait: () => ctx.defer() }, ctx);
   const workflow = Object.assign(new Workflow(abandoned), { isBegun: true });

@@ -5,7 +5,7 @@ import { OwnContext } from '#proxy/filters/custom/own-context.ts';
 import { Claims } from '#proxy/pipeline/claims.ts';
 import { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
-import { SharedState } from '#proxy/pipeline/shared-state.ts';
+import { fixedConfiguration, SharedState } from '#proxy/pipeline/shared-state.ts';
 import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
 import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -18,7 +18,12 @@ export const runFilter: typeof Public.runFilter = async (exported, input = '/', 
   const { spec = {}, clientAddress = '127.0.0.1', claims, data, response: earlier, next, ...init } = options;
   const sent = await pipelineRequest(requestOf(input, init));
   const peer = { address: clientAddress, port: 0, localAddress: '127.0.0.1', localPort: 0 };
-  const shared = new SharedState({ peer, startedAt: performance.now(), inform() {} }, clientAddress, sent);
+  const shared = new SharedState(
+    fixedConfiguration,
+    { peer, startedAt: performance.now(), inform() {} },
+    clientAddress,
+    sent,
+  );
   shared.requestId = sent.headers.get('x-request-id') ?? '';
   const ctx = new Context(sent, shared);
   Object.assign(ctx.data, data);

@@ -94,7 +94,11 @@ export interface UpstreamCall {
   cancel(cause: ProxyError): void;
 }
 
-export interface Upstream {
+/**
+ * A filter's reference to one of its pools. It describes the pool's current version, and cannot send: each request calls
+ * the version with which it was routed, which `ctx.upstreamOf()` returns.
+ */
+export interface PoolHandle {
   readonly name: string;
   readonly title: string;
   /** Name of the unit with the endpoints of its Service or registry, if any. */
@@ -121,8 +125,17 @@ export interface Upstream {
   readonly timeLimit?: number;
   /** Like `timeLimit`, if the limit is a route's and therefore covers the whole request. */
   readonly requestTimeout?: number;
+}
+
+export interface Upstream extends PoolHandle {
   /** Callbacks may be called before send() returns. `waited`: milliseconds of the time limit already used. */
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited?: number): UpstreamCall;
+}
+
+/** The version of the pool that is current now. It may belong to a later configuration than the caller's credentials. */
+export function currentVersionOf(pool: PoolHandle): Upstream {
+  // Each handle is an upstream whose `send` the type hides.
+  return pool as Upstream;
 }
 
 /** For forward proxies. The caller disposes of it. */

@@ -10,7 +10,9 @@ import {
 } from '#test/support/harness/pipeline-deps.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { packetHooks } from './packet-pipelines.ts';
+import { fixedConfiguration } from '#proxy/pipeline/shared-state.ts';
 import { packetContext, type PacketFacts } from './packet-request.ts';
 
 const refused = (reason: string) => ({ kind: 'refuse', reason });
@@ -64,6 +66,16 @@ describe('the verdict of a pipeline', () => {
     expect(await publish?.(device(), message('a'), false)).toEqual(refused('notAuthorized'));
   });
 
+  it('calls the pools of the configuration that the packet began with', () => {
+    const [current, former] = [{ name: 'current' }, { name: 'former' }] as [Upstream, Upstream];
+    const called: string[] = [];
+    const { pipeline, publish } = scripted((ctx) => (called.push(ctx.upstreamOf(current).name), ''));
+    void publish();
+    pipeline.retirement = { upstreams: new Map([[current, { upstream: former, release() {} }]]), end() {} };
+    void publish();
+    expect(called).toEqual(['current', 'former']);
+  });
+
   it('refuses if a filter throws', () => {
     const { publish } = scripted(() => {
       throw new Error('broken');
@@ -113,7 +125,7 @@ describe('the verdict of a pipeline', () => {
 
 describe('the request of a packet', () => {
   const header = (name: string, facts: PacketFacts, username = 'ada') =>
-    packetContext(device({ username }), facts).request?.headers.get(name);
+    packetContext(device({ username }), facts, fixedConfiguration).request?.headers.get(name);
 
   it('escapes what a header cannot hold', () => {
     const topic = '../é 100%\r\n';
@@ -124,7 +136,9 @@ describe('the request of a packet', () => {
 
   it('gives templates the name in the certificate', () => {
     const peer = { ...device().peer, certificate: { commonName: 'lamp 1', subject: 'CN=lamp 1' } };
-    expect(packetContext(device({ peer }), { type: 'Connect' }).data['mqtt']).toMatchObject({ commonName: 'lamp 1' });
+    expect(packetContext(device({ peer }), { type: 'Connect' }, fixedConfiguration).data['mqtt']).toMatchObject({
+      commonName: 'lamp 1',
+    });
   });
 
   it.each([

@@ -85,7 +85,7 @@ class PacketPipeline {
     if (this.waitingBytes >= maxWaitingBytes) {
       return this.unavailable('too many packets are waiting; check the services that the pipeline calls');
     }
-    const ctx = packetContext(client, facts);
+    const ctx = packetContext(client, facts, pipeline);
     const ends: FlowEnd[] = [];
     let wake: (() => void) | undefined;
     pipeline.retain();

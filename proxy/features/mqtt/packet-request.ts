@@ -5,7 +5,7 @@ import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Context } from '#proxy/pipeline/context.ts';
 import { escapedForHeader, type Packet } from '#proxy/pipeline/packet.ts';
-import { SharedState } from '#proxy/pipeline/shared-state.ts';
+import { type RoutedConfiguration, SharedState } from '#proxy/pipeline/shared-state.ts';
 import type { Client, CloseReason, Publication } from './broker-types.ts';
 import { tokenOf } from './wire/token.ts';
 
@@ -20,7 +20,7 @@ export interface PacketFacts {
   readonly reason?: CloseReason;
 }
 
-export function packetContext(client: Client, facts: PacketFacts): Context {
+export function packetContext(client: Client, facts: PacketFacts, pipeline: RoutedConfiguration): Context {
   const { clientId, username = '', peer } = client;
   const { type, password, topic = '', qos = 0, message } = facts;
   const request = {
@@ -34,7 +34,7 @@ export function packetContext(client: Client, facts: PacketFacts): Context {
   };
   const { address, port } = peer;
   const origin = { peer: { address, port, localAddress: '', localPort: 0 }, startedAt: performance.now(), inform };
-  const ctx = new Context(request, new SharedState(origin, address, request));
+  const ctx = new Context(request, new SharedState(pipeline, origin, address, request));
   ctx.shared.packet = { type, clientId, username, password, topic, qos, isBanned: false };
   const userProperties = Object.fromEntries(message?.properties?.userProperties ?? []);
   const retain = message?.retain ?? false;

@@ -2,16 +2,14 @@
 
 import { expect, it } from 'vitest';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { currentVersionOf } from '#proxy/upstream/upstream.ts';
 import { fc } from '#test/support/property.ts';
 import { compilePageText } from './page-text.ts';
 import { maxPageBytes, rangeOf } from './schema.ts';
 
 function rendered(page: string, contentType: string, path: string): string {
   const request = { method: 'GET', authority: 'a.test', path, requestId: 'id', headers: new HeaderList() };
-  return compilePageText(Buffer.from(page), contentType)(
-    { ...request, upstreamOf: (upstream) => upstream },
-    404,
-  ).toString();
+  return compilePageText(Buffer.from(page), contentType)({ ...request, upstreamOf: currentVersionOf }, 404).toString();
 }
 
 it('fills in its placeholders once, and leaves all others', () => {

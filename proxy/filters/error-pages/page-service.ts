@@ -5,7 +5,7 @@ import type { FailedRequest, FilterScope } from '#proxy/pipeline/filter.ts';
 import { readWhole } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { maxPageBytes, pageTimeoutMs } from './schema.ts';
 
 export interface RenderedPage {
@@ -14,12 +14,12 @@ export interface RenderedPage {
 }
 
 export class PageService {
-  private readonly upstream: Upstream;
+  private readonly upstream: PoolHandle;
   private readonly path: string;
   private readonly scope: FilterScope;
   private readonly warn: (error: unknown) => void;
 
-  constructor(upstream: Upstream, path: string, scope: FilterScope) {
+  constructor(upstream: PoolHandle, path: string, scope: FilterScope) {
     this.upstream = upstream;
     this.path = path;
     this.scope = scope;

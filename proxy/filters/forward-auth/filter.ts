@@ -26,7 +26,7 @@ import { hasParentSegment } from '#proxy/common/primitives/paths/path-rewrite.ts
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { type CopyRemover, copyRemovers } from '#proxy/toolkit/variables/checked.ts';
 import { discardAnswer } from '#proxy/upstream/discard.ts';
-import type { Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
 import { unescapeBytes } from '#proxy/toolkit/variables/bytes.ts';
 import { compileText } from '#proxy/toolkit/variables/text.ts';
@@ -60,7 +60,7 @@ export const forwardAuth = defineFilter({
 class ForwardAuth implements FilterInstance<Result> {
   readonly edge: Edge | undefined;
   private readonly scope: FilterScope;
-  private readonly upstream: Upstream;
+  private readonly upstream: PoolHandle;
   private readonly requestOf: BuildRequest;
   private readonly removers: readonly CopyRemover[];
   private readonly skipIf: Getter;

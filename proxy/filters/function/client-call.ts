@@ -7,6 +7,7 @@ import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { AbortListener, Deferred, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { failCall, type PoolResult } from '#proxy/toolkit/pools/pool-call.ts';
 import { baseOf, UpstreamResponse } from '#proxy/toolkit/pools/upstream-response.ts';
+import type { PoolHandle, Upstream } from '#proxy/upstream/upstream.ts';
 import type { Attempt } from './attempt.ts';
 import type { Failure } from './failures.ts';
 import type { Gate } from './gate.ts';
@@ -40,6 +41,10 @@ export class ClientCall extends Invocation implements AbortListener {
     if (upstream === null || this.hasWaited) return null;
     this.revision = this.revision.withUpstream(this.ctx.upstreamOf(upstream));
     return this.revision.isCold ? null : this.gate;
+  }
+
+  protected override upstreamOf(pool: PoolHandle): Upstream {
+    return super.upstreamOf(pool) ?? this.ctx.upstreamOf(pool);
   }
 
   inform(status: number, headers: HeaderList): void {

@@ -16,7 +16,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { canResend } from '#proxy/upstream/resilience/retry.ts';
-import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { Attempt, type AttemptOwner } from './attempt.ts';
 import { failures, runnerFailure, type Failure } from './failures.ts';
 import type { Gate } from './gate.ts';
@@ -146,6 +146,11 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     return null;
   }
 
+  /** A call follows the function's current settings, and so it uses the current version of their pool. */
+  protected upstreamOf(pool: PoolHandle): Upstream | null {
+    return this.gate.scope.liveUpstream(pool);
+  }
+
   private startWaiting(now: number): void {
     if (!this.hasWaited) this.waitsSince = now;
     this.hasWaited = true;
@@ -165,8 +170,14 @@ export abstract class Invocation implements Waiter, AttemptOwner {
   }
 
   private send(permit: Permit, now: number): void {
-    const { upstream } = this.revision;
-    if (upstream === null) throw new Error('a revision without a pool has given a permit');
+    const { revision } = this;
+    if (revision.upstream === null) throw new Error('a revision without a pool has given a permit');
+    const upstream = this.upstreamOf(revision.upstream);
+    if (upstream === null) {
+      // An edit has replaced the gate while the call was waiting.
+      revision.release(permit);
+      return this.admit(now);
+    }
     if (this.attempts++ === 0) this.sentAt = now;
     // The pool's timeout restarts with each attempt, and while an upload makes progress.
     if (this.attempts > 1 || isLong(this.request.body)) this.startTimer(this.left(), () => this.expire());

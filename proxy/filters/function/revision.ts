@@ -5,7 +5,7 @@
 // request.
 
 import { demandKey } from '#proxy/common/contract/reports/function-demand.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle } from '#proxy/upstream/upstream.ts';
 import { RevisionUsage } from './demand.ts';
 import type { InstanceKey } from './slots.ts';
 import type { ThreadState } from './thread-state.ts';
@@ -55,7 +55,7 @@ const anyServer: Permit = { server: undefined, entry: 0 };
 export class Revision {
   readonly name: string;
   /** Null in the placeholder revision of a function that has no revisions yet. */
-  readonly upstream: Upstream | null;
+  readonly upstream: PoolHandle | null;
   readonly concurrency: number;
   readonly knative: KnativeAddress | null;
   /** `traffic` names the revision, but it does not exist. */
@@ -99,7 +99,7 @@ export class Revision {
   }
 
   /** The same revision, reached through another version of its pool. */
-  withUpstream(upstream: Upstream): Revision {
+  withUpstream(upstream: PoolHandle): Revision {
     if (upstream === this.upstream) return this;
     const { name, concurrency, knative, isRunner, isLost: lost, usage } = this;
     return new Revision(this.state, { name, upstream, concurrency, knative, isRunner, lost, usage });

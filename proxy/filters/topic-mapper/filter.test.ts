@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
+import { fixedConfiguration } from '#proxy/pipeline/shared-state.ts';
 import { packetContext } from '#proxy/features/mqtt/packet-request.ts';
 import { topicMapper } from './filter.ts';
 
@@ -28,7 +29,7 @@ describe('TopicMapper', () => {
     ['direct', failed],
     ['unknown/tv', failed],
   ])('maps %s', (topic, expected) => {
-    const { packet } = packetContext(device(), { type: 'Publish', topic });
+    const { packet } = packetContext(device(), { type: 'Publish', topic }, fixedConfiguration);
     const { result, ctx } = new FilterBench(topicMapper, spec).send('/', {}, (fresh) => (fresh.shared.packet = packet));
     expect([result, ctx.data['t'], ctx.data['h']]).toEqual(expected);
   });

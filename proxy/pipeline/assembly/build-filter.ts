@@ -63,7 +63,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
     if (ofKind !== undefined) instance.inherit?.(ofKind.instance);
     scope.close();
     const { name, kind } = content;
-    return new HeldFilter({
+    scope.filter = new HeldFilter({
       name,
       kind,
       instance,
@@ -74,6 +74,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
       lease: scope.lease,
       buildLease: scope.buildLease,
     });
+    return scope.filter;
   };
   const fail = (error: unknown): never => {
     scope.dispose();

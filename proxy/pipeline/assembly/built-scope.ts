@@ -6,12 +6,18 @@ import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.t
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { pathId, sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
-import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
+import {
+  currentVersionOf,
+  type Forwarder,
+  type ForwarderSettings,
+  type PoolHandle,
+  type Upstream,
+} from '#proxy/upstream/upstream.ts';
 import { CounterLease, type Counters, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { type Background, BackgroundFetch, type BackgroundDeps, type Backgrounds } from '../background.ts';
 import type { DataThread } from '../data-thread.ts';
 import type { FilterScope, FilterMetricsRecorder } from '../filter.ts';
-import type { UpstreamsByPath } from '../held-filter.ts';
+import type { HeldFilter, UpstreamsByPath } from '../held-filter.ts';
 import { cellOf } from '../own-events.ts';
 import { RareWarning } from '../rare-warning.ts';
 import type { ConsumerDirectory } from '../consumer-directory.ts';
@@ -74,6 +80,8 @@ export class BuiltScope implements FilterScope {
   /** Null = the filter has none. */
   backgrounds: Backgrounds | null = null;
   failingCalls: FailingCalls | null = null;
+  /** Null until the filter is built. */
+  filter: HeldFilter | null = null;
   /** For shared(). All builds of a filter have one lease, because a module may open its counters long after an edit. */
   readonly lease: CounterLease;
   /** For sharedByAll() during `create`. Those keys contain settings, so this lease ends with the build. */
@@ -131,10 +139,14 @@ export class BuiltScope implements FilterScope {
     return Object.hasOwn(this.upstreams, path);
   }
 
-  upstream(path: string): Upstream {
+  upstream(path: string): PoolHandle {
     const upstream = this.hasUpstream(path) ? this.upstreams[path] : undefined;
     if (upstream === undefined) throw new Error(`no upstream for ${path}`);
     return upstream;
+  }
+
+  liveUpstream(pool: PoolHandle): Upstream | null {
+    return this.filter?.isLive === true ? currentVersionOf(pool) : null;
   }
 
   forwarder(settings: ForwarderSettings): Forwarder {

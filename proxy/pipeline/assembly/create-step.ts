@@ -1,7 +1,7 @@
 // What the builder of a flow gives to proxy/toolkit/steps for each step.
 
 import type { NodeContent, StepRequest } from '#proxy/common/contract/units/flow.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle } from '#proxy/upstream/upstream.ts';
 import type { PipelineInstance } from '../instance.ts';
 import type { Step } from '../step.ts';
 
@@ -10,7 +10,7 @@ export interface StepParts {
   /** A flow with the step's filter as its only node. It runs once for each call. */
   readonly call: PipelineInstance;
   /** The pools of the step's filter. */
-  readonly upstreams: readonly Upstream[];
+  readonly upstreams: readonly PoolHandle[];
   readonly isInBranch: boolean;
   /** One object for all steps of a pipeline. A step sets the field if its templates read the client's body. */
   readonly siblings: { readsClientBody: boolean };

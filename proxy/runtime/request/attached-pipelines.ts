@@ -6,7 +6,7 @@ import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.t
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, Upstream } from '#proxy/upstream/upstream.ts';
 
 type Path = Pick<CompiledPath<PipelineInstance>, 'through' | 'after'>;
 
@@ -78,10 +78,10 @@ export class AttachedPipelines {
     return this.after.slice(this.afterIndex).flatMap(({ nodes }) => nodes);
   }
 
-  formerVersionOf(upstream: Upstream): Upstream | undefined {
+  formerVersionOf(pool: PoolHandle): Upstream | undefined {
     let former: Upstream | undefined;
-    for (const pipeline of this.through) former ??= pipeline.formerVersionOf(upstream);
-    for (const pipeline of this.after) former ??= pipeline.formerVersionOf(upstream);
+    for (const pipeline of this.through) former ??= pipeline.formerVersionOf(pool);
+    for (const pipeline of this.after) former ??= pipeline.formerVersionOf(pool);
     return former;
   }
 

@@ -2,6 +2,7 @@
 // without a route, or whose route is closed, gets the pages that GlobalFilters offer for its host.
 
 import type { FailedRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { type RoutedConfiguration, routedVersionOf } from '#proxy/pipeline/shared-state.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
@@ -11,7 +12,7 @@ import type { AttachedPipelines, ListenerFilters } from './attached-pipelines.ts
 import type { ListenerRuntime } from './listener-runtime.ts';
 
 /** The route and the pipelines of a request, as far as the search needs them. */
-export interface RoutedRequest extends Pick<FailedRequest, 'upstreamOf'> {
+export interface RoutedRequest extends RoutedConfiguration {
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;
   readonly method: string;
@@ -40,7 +41,7 @@ export function renderErrorPage(run: RoutedRequest, response: PipelineResponse, 
         requestId,
         path: rawPathOf(target),
         headers: exchange.head.headers,
-        upstreamOf: (upstream) => run.upstreamOf(upstream),
+        upstreamOf: (pool) => routedVersionOf(pool, run),
       };
       if (instance.renderError(request, response, done)) return true;
     }

@@ -33,7 +33,7 @@ import { forwardedRequest } from './request-head.ts';
 import type { EarlyCount, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, Upstream } from '#proxy/upstream/upstream.ts';
 import { IncomingCall } from './incoming-call.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
@@ -196,15 +196,13 @@ export class RequestRun implements OpenRequest {
     return true;
   }
 
-  /** The version of `upstream` with which this request was routed, even if an edit has replaced that version. */
-  upstreamOf(upstream: Upstream): Upstream {
+  formerVersionOf(pool: PoolHandle): Upstream | undefined {
     return (
-      this.main?.formerVersionOf(upstream) ??
-      this.attached?.formerVersionOf(upstream) ??
-      this.before?.formerVersionOf(upstream) ??
-      this.after?.formerVersionOf(upstream) ??
-      this.listenerFilters?.pipelines.formerVersionOf(upstream) ??
-      upstream
+      this.main?.formerVersionOf(pool) ??
+      this.attached?.formerVersionOf(pool) ??
+      this.before?.formerVersionOf(pool) ??
+      this.after?.formerVersionOf(pool) ??
+      this.listenerFilters?.pipelines.formerVersionOf(pool)
     );
   }
 
@@ -319,9 +317,8 @@ export class RequestRun implements OpenRequest {
   }
 
   private contextOf(request: PipelineRequest): Context {
-    const shared = new SharedState(this.exchange, this.realIp, this);
+    const shared = new SharedState(this, this.exchange, this.realIp, this);
     shared.requestId = this.requestId;
-    shared.route = this;
     this.shareRoute(shared);
     const ctx = new Context(request, shared);
     this.rerouting?.resume(ctx, request);

@@ -8,6 +8,7 @@ import type {
   ClientLink,
   FailedAttempt,
   RelayedClient,
+  Upstream,
   UpstreamCall,
   UpstreamCallbacks,
   UpstreamRequest,
@@ -24,7 +25,7 @@ export interface CacheClient extends UpstreamCallbacks {
 export interface Requester {
   readonly cache: PoolCache;
   /** The version of the cache's upstream with which the request was routed. */
-  readonly upstream: PoolCache['upstream'];
+  readonly upstream: Upstream;
   readonly request: UpstreamRequest;
   readonly facts: CacheRequest;
   readonly client: CacheClient;

@@ -12,7 +12,7 @@ import { cacheTags } from '#proxy/pipeline/cache-tags.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
 import { logsIn } from '#proxy/upstream/connections/logins.ts';
-import type { ClientLink, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { ClientLink, Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { noteHit } from './encoded-hits.ts';
 import { Fetch } from './fetch.ts';
 import { type PendingFetch, flightOf } from './store/flights.ts';
@@ -87,7 +87,7 @@ class Lookup implements Requester, UpstreamCall {
     this.directoryKey = cache.directoryKey(facts.url);
   }
 
-  get upstream(): PoolCache['upstream'] {
+  get upstream(): Upstream {
     return this.ctx.upstreamOf(this.cache.upstream);
   }
 

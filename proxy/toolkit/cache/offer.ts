@@ -2,7 +2,7 @@
 
 import type { MemoryCacheSpec } from './schema.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle } from '#proxy/upstream/upstream.ts';
 import { PoolCache } from './pool-cache.ts';
 import { type CacheStore, cacheStoreOf } from './store/store.ts';
 
@@ -10,7 +10,7 @@ export class CacheOffer {
   private readonly spec: MemoryCacheSpec;
   private readonly scope: FilterScope;
   private readonly store: CacheStore;
-  private readonly pools = new WeakMap<Upstream, PoolCache>();
+  private readonly pools = new WeakMap<PoolHandle, PoolCache>();
 
   constructor(spec: MemoryCacheSpec, scope: FilterScope) {
     this.spec = spec;
@@ -19,7 +19,7 @@ export class CacheOffer {
   }
 
   /** `compresses`: the pool has `compression`. */
-  cacheOf(upstream: Upstream, compresses: boolean): PoolCache {
+  cacheOf(upstream: PoolHandle, compresses: boolean): PoolCache {
     const known = this.pools.get(upstream);
     if (known?.compresses === compresses) return known;
     const made = new PoolCache(this.spec, this.scope, { upstream, compresses, store: this.store });

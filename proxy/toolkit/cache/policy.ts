@@ -2,7 +2,7 @@
 
 import type { MemoryCacheSpec } from './schema.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle } from '#proxy/upstream/upstream.ts';
 import { nameOf } from './fields.ts';
 
 export interface CachePolicy {
@@ -34,7 +34,7 @@ export interface CachePolicy {
 const stickyCookie = 'EG_SESSION';
 export const defaultEntryBytes = 4 * 1024 * 1024;
 
-export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number, upstream?: Upstream): CachePolicy {
+export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number, upstream?: PoolHandle): CachePolicy {
   const isListed = matcherOf([stickyCookie, ...(spec.ignoreCookies ?? [])]);
   const expiration = durationMs(spec.expiration ?? '0s');
   return {

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { cacheEvents, MemoryCacheSpec } from './schema.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle } from '#proxy/upstream/upstream.ts';
 import { type CachePolicy, policyOf } from './policy.ts';
 import type { CacheDirectory } from './store/records.ts';
 import { keyedTarget } from './request.ts';
@@ -14,7 +14,7 @@ import type { CacheStore } from './store/store.ts';
 export type CacheEvent = (typeof cacheEvents)[number];
 
 interface CachedPool {
-  readonly upstream: Upstream;
+  readonly upstream: PoolHandle;
   readonly compresses: boolean;
   /** Passed in, because `scope.cacheStore()` only works while the filter is being built. */
   readonly store: CacheStore;
@@ -26,7 +26,7 @@ const varyRetentionMs = 600_000;
 export class PoolCache {
   readonly store: CacheStore;
   readonly policy: CachePolicy;
-  readonly upstream: Upstream;
+  readonly upstream: PoolHandle;
   readonly scope: FilterScope;
   /** Name of the pipeline unit. */
   readonly unit: string;

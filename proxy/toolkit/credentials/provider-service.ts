@@ -7,7 +7,7 @@ import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import { currentVersionOf, type Upstream, type UpstreamRequest } from '#proxy/upstream/upstream.ts';
 
 /** As for direct calls. Key sets and tokens are a few KB. */
 const maxBodyBytes = 1024 * 1024;
@@ -28,7 +28,8 @@ class ServiceCalls extends Outbound {
   constructor(scope: FilterScope, path: string, origin: string) {
     super(allowAll);
     this.direct = scope.outbound;
-    this.upstream = scope.upstream(path);
+    // The name of this pool includes its Service (provider-service-schema.ts), so no version of it leads elsewhere.
+    this.upstream = currentVersionOf(scope.upstream(path));
     this.origin = origin;
   }
 

@@ -100,14 +100,14 @@ class MirrorCall implements UpstreamCallbacks {
 
   begin(body: Body | null): void {
     const { mirror, request } = this;
-    const upstream = this.ctx?.upstreamOf(mirror.pool.upstream) ?? mirror.pool.upstream;
+    const upstream = this.ctx?.upstreamOf(mirror.pool.upstream);
     this.ctx = null;
     request.body = body;
     if (++mirror.active > mirrorLimits.requests || isMemoryLow()) return this.finish('mirror_dropped');
     this.cancelTimer = mirror.scope.timer(mirrorLimits.time, () => this.finish('mirror_dropped'));
     // The client's own request is sent first.
     queueMicrotask(() => {
-      if (!this.over) this.call = upstream.send(request, this);
+      if (!this.over) this.call = upstream?.send(request, this) ?? null;
     });
   }
 

@@ -25,7 +25,7 @@ import type {
   ClientLink,
   FailedAttempt,
   RelayedClient,
-  Upstream,
+  PoolHandle,
   UpstreamCall,
   UpstreamCallbacks,
 } from '#proxy/upstream/upstream.ts';
@@ -34,7 +34,7 @@ import type { RequestTest } from './request-matcher.ts';
 import { baseOf, UpstreamResponse } from './upstream-response.ts';
 
 export interface CompiledPool {
-  readonly upstream: Upstream;
+  readonly upstream: PoolHandle;
   /** Null for the main pool. */
   readonly takes: RequestTest | null;
   /** By status: 1 = a failure. */

@@ -155,9 +155,8 @@ export class ReusedResponse {
 function detached({ peer, startedAt, realIp, namespace, shared }: Context): Context {
   const { address, port, localAddress, localPort } = peer;
   const origin = { peer: { address, port, localAddress, localPort }, startedAt, inform() {} };
-  const own = new Context(null, new SharedState(origin, realIp, null));
+  const own = new Context(null, new SharedState(shared.configuration, origin, realIp, null));
   own.namespace = namespace;
-  own.shared.route = shared.route;
   // The call must not be shed if a begun workflow needs it.
   own.shared.workflow = shared.workflow;
   return own;

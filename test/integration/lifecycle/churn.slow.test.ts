@@ -30,7 +30,7 @@ const boundedRecords = [
   // Caches with a size limit.
   '(PackedUnits|SharedTexts|SharedValues|TextTable|TextCache)[.].*|[.](recentSpecs|validatedPairs)',
   // The keys of weak references, which are removed after a garbage collection.
-  'WeakValueMap.(values|forgotten)|ProviderChecks.byUpstream',
+  'WeakValueMap.(values|forgotten)',
   // The test itself.
   'World.(logs|printed)',
 ];

@@ -7,7 +7,7 @@ import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.t
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Counters } from '#proxy/common/process/counter-lease.ts';
-import { SharedState } from '#proxy/pipeline/shared-state.ts';
+import { fixedConfiguration, SharedState } from '#proxy/pipeline/shared-state.ts';
 import { Context, type FlowEnd } from '#proxy/pipeline/context.ts';
 import {
   type FilterDefinition,
@@ -162,7 +162,10 @@ export function testRequest(target = '/', overrides: Partial<PipelineRequest> = 
 export const testPeer = { address: '192.0.2.1', port: 4711, localAddress: '192.0.2.9', localPort: 80 };
 
 export function testContext(request: PipelineRequest | null = testRequest()): Context {
-  return new Context(request, new SharedState({ peer: testPeer, startedAt: 0, inform() {} }, '192.0.2.1', request));
+  return new Context(
+    request,
+    new SharedState(fixedConfiguration, { peer: testPeer, startedAt: 0, inform() {} }, '192.0.2.1', request),
+  );
 }
 
 export interface FlowRun {

@@ -8,7 +8,7 @@ import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { credentialTexts } from '#proxy/toolkit/credentials/credential-text.ts';
-import type { Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { ProviderSpec } from '../fields.ts';
 import type { Api } from '../formats/apis.ts';
 import { baseUrlOf, type Format, formatsOf, providerHeaders, requestTarget } from './presets.ts';
@@ -22,7 +22,7 @@ const forwardedHeaders = {
 
 export class Provider {
   readonly spec: ProviderSpec;
-  readonly upstream: Upstream;
+  readonly upstream: PoolHandle;
   readonly url: URL;
   readonly formats: readonly Format[];
   private readonly key: string;

@@ -7,6 +7,7 @@ import type { DataThread } from '#proxy/pipeline/data-thread.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { modelsApis } from '../formats/apis.ts';
 import { Provider } from '../providers/provider.ts';
 import type { AiGatewaySpec } from '../schema.ts';
@@ -17,7 +18,7 @@ export class ProviderChecks {
   private readonly timer: FilterScope['timer'];
   /** Providers hold keys, so they only live as long as their filter. */
   private readonly byFilter = new WeakMap<FilterScope, Provider[]>();
-  private readonly byUpstream = new Map<string, WeakRef<Provider>>();
+  private readonly filters = new Set<WeakRef<FilterScope>>();
   private readonly results = new Map<string, string | null>();
 
   constructor(thread: DataThread) {
@@ -26,24 +27,30 @@ export class ProviderChecks {
   }
 
   add(spec: AiGatewaySpec, scope: FilterScope): void {
-    for (const [name, provider] of this.byUpstream) if (provider.deref() === undefined) this.byUpstream.delete(name);
+    for (const filter of this.filters) if (filter.deref() === undefined) this.filters.delete(filter);
     const providers = spec.providers.map((one, index) => new Provider(one, index, scope));
     this.byFilter.set(scope, providers);
-    for (const provider of providers) this.byUpstream.set(provider.upstream.name, new WeakRef(provider));
+    this.filters.add(new WeakRef(scope));
   }
 
+  /** Only a live filter counts, because the key of a replaced or rejected one may belong to another server. */
   private resultOf(name: string): string | null {
-    const provider = this.byUpstream.get(name)?.deref();
-    if (provider === undefined) return 'a proxy does not run its pipeline';
-    if (!this.results.has(name)) void this.check(name, provider);
-    return this.results.get(name) ?? null;
+    for (const filter of this.filters) {
+      const scope = filter.deref();
+      const provider = scope && this.byFilter.get(scope)?.find(({ upstream }) => upstream.name === name);
+      const upstream = provider && scope?.liveUpstream(provider.upstream);
+      if (!upstream) continue;
+      if (!this.results.has(name)) void this.check(name, provider, upstream);
+      return this.results.get(name) ?? null;
+    }
+    return 'a proxy does not run its pipeline';
   }
 
-  private async check(name: string, provider: Provider): Promise<void> {
+  private async check(name: string, provider: Provider, upstream: Upstream): Promise<void> {
     this.results.set(name, null);
     const { promise, resolve } = Promise.withResolvers<string>();
     const request = provider.request(modelsApis[provider.formats[0] ?? 'openai'], null, new HeaderList());
-    const call = provider.upstream.send(request, {
+    const call = upstream.send(request, {
       inform() {},
       head({ status }, body) {
         body?.cancel(null);

@@ -4,7 +4,7 @@
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle } from '#proxy/upstream/upstream.ts';
 import { LostTime } from '../failures.ts';
 import type { LoadedModule } from '../load-module.ts';
 import { ModuleLog } from '../module-log.ts';
@@ -21,7 +21,7 @@ export interface PluginHost {
   readonly scope: FilterScope;
   readonly table: DataTable | null;
   readonly configuration: Buffer;
-  readonly pools: ReadonlyMap<string, Upstream>;
+  readonly pools: ReadonlyMap<string, PoolHandle>;
   /** Resolves when the filter goes live; null afterwards. */
   readonly activation: Promise<void> | null;
   readonly log: ModuleLog;

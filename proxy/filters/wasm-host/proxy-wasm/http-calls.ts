@@ -6,7 +6,7 @@ import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle, Upstream, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { rootId, type Callbacks } from './abi.ts';
 import { countOf, replacePairs } from './header-maps.ts';
 import type { Pairs } from './memory.ts';
@@ -28,7 +28,7 @@ interface CallResponse {
 interface Caller {
   readonly plugin: {
     readonly scope: FilterScope;
-    readonly pools: ReadonlyMap<string, Upstream>;
+    readonly pools: ReadonlyMap<string, PoolHandle>;
     readonly activation: Promise<void> | null;
   };
   readonly stream: { readonly ctx: RequestContext; refuse(error: ProxyError): void } | null;
@@ -59,8 +59,8 @@ export class HttpCalls {
 
   /** Returns the token. Throws for an invalid call. */
   start(call: CallRequest): number {
-    const upstream = this.instance.plugin.pools.get(call.pool);
-    if (upstream === undefined)
+    const pool = this.instance.plugin.pools.get(call.pool);
+    if (pool === undefined)
       throw new Error(`it calls ${JSON.stringify(call.pool.slice(0, 80))}; add that to \`pools\``);
     const request = requestOf(call);
     const token = (this.lastToken = (this.lastToken % (2 ** 31 - 1)) + 1);
@@ -70,7 +70,9 @@ export class HttpCalls {
     const activation = stream === null ? plugin.activation : null;
     const options = { timeoutMs: call.timeoutMs || usualTimeoutMs, awaitsServers: activation !== null, stream };
     const send = (): void => {
-      if (this.open.has(token)) this.send(token, stream?.ctx.upstreamOf(upstream) ?? upstream, request, options);
+      const upstream = stream?.ctx.upstreamOf(pool) ?? plugin.scope.liveUpstream(pool);
+      if (upstream === null) plugin.scope.timer(0, () => this.deliverResponse(token, null));
+      else if (this.open.has(token)) this.send(token, upstream, request, options);
     };
     if (activation === null) this.instance.later(send);
     else void activation.then(send);

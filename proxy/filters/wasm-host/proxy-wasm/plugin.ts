@@ -5,7 +5,7 @@ import { threadCpuMs } from '#proxy/common/process/clock.ts';
 import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
 import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
-import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { PoolHandle } from '#proxy/upstream/upstream.ts';
 import { LostTime } from '../failures.ts';
 import type { LoadedModule } from '../load-module.ts';
 import { ModuleLog } from '../module-log.ts';
@@ -30,7 +30,7 @@ export class Plugin implements PluginHost {
   readonly scope: FilterScope;
   readonly table: DataTable | null;
   readonly configuration: Buffer;
-  readonly pools: ReadonlyMap<string, Upstream>;
+  readonly pools: ReadonlyMap<string, PoolHandle>;
   readonly log: ModuleLog;
   readonly metrics: PluginMetrics;
   readonly lost: LostTime;
