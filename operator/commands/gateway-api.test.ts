@@ -49,6 +49,35 @@ const explained = (url: string, ...more: object[]) =>
 const leftAlone =
   'not served here: its parent is Gateway default/theirs, and GatewayClass other belongs to the controller "example.com/other"';
 
+describe('a Gateway that needs a cluster', () => {
+  const ownClass = {
+    ...object('GatewayClass', 'own', { controllerName: 'megaease.com/ingress-controller' }),
+    metadata: { name: 'own', annotations: { [placementAnnotation]: 'separate' } },
+  };
+  const listeners = [{ name: 'tcp', protocol: 'TCP', port: 8080 }];
+
+  it.each<[string, object[], string[]]>([
+    ['the shared class', [], []],
+    ['a separate class from the files', [ownClass, gateway('apart', 'own')], []],
+    [
+      "the chart's separate class",
+      [gateway('apart', 'easegress-separate')],
+      ['Gateway default/apart, because only the chart'],
+    ],
+    [
+      "another Gateway's port",
+      [ownClass, object('Gateway', 'tcp', { gatewayClassName: 'own', listeners })],
+      ['the listener tcp of Gateway default/tcp: '],
+    ],
+  ])('gets a note from validate only if a folder opens no port for it, as with %s', async (_, more, subjects) => {
+    const { code, out } = await run(validate, ...more);
+    expect({ code, notes: out.match(/^note: from a folder.*/gm) ?? [] }).toEqual({
+      code: 0,
+      notes: subjects.map((subject) => expect.stringContaining(`opens no port for ${subject}`)),
+    });
+  });
+});
+
 describe('commands and the Gateway API', () => {
   it.each([
     ['web.default.svc', 'true', '0 errors'],

@@ -13,6 +13,7 @@ import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { easegressNotes, fromEasegress } from './from-easegress.ts';
 import { loginWarnings } from './input/login-warnings.ts';
+import { folderGatewayNotes } from './input/folder-gateways.ts';
 import { readInput } from './input/read-input.ts';
 import { uncheckedNotes } from './input/unchecked.ts';
 import type { Terminal } from './terminal.ts';
@@ -37,6 +38,7 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   });
   const easegress = fromEasegress(input, findings);
   const unchecked = uncheckedNotes(input, checked, notOurs.length);
+  const clusterOnly = folderGatewayNotes(input);
   const value = {
     objects: input.checked.size,
     errors,
@@ -47,11 +49,12 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
     ...(skipped.length > 0 && { skipped: skippedFiles(skipped) }),
     ...(assumed.length > 0 && { assumed: assumed.map(keyOf) }),
     ...(unchecked.length > 0 && { unchecked }),
+    ...(clusterOnly.length > 0 && { clusterOnly }),
   };
   const notes = [
     ...notOurs.map(noteOf),
     ...easegressNotes(easegress),
-    ...asNotes([...skipNotes(skipped), ...assumedNotes(assumed), ...unchecked]),
+    ...asNotes([...skipNotes(skipped), ...assumedNotes(assumed), ...unchecked, ...clusterOnly]),
   ];
   const isMisspelt = findings.some(({ code }) => code === 'MisspeltRestriction');
   if (isMisspelt) notes.push('note: validation fails, because a field that restricts is misspelt');
