@@ -572,6 +572,33 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                   description: Compresses responses for clients that accept it.
                   x-kubernetes-preserve-unknown-fields: true
+                standby:
+                  type: object
+                  properties:
+                    service:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          description: Name of the Service.
+                        port:
+                          description: Port number or port name of the Service.
+                          x-kubernetes-int-or-string: true
+                        namespace:
+                          type: string
+                          maxLength: 253
+                          description: 'Namespace of the Service. Default: the namespace of this object.'
+                      required:
+                        - name
+                        - port
+                      description: Service of the standby. It must be in the namespace of this object.
+                      x-kubernetes-preserve-unknown-fields: true
+                  required:
+                    - service
+                  description: Takes the requests that reach no endpoint of the backend. Only for Services of this namespace; not for the targets IngressClass and Gateway, and not in sidecars.
+                  x-kubernetes-preserve-unknown-fields: true
                 unset:
                   maxItems: 64
                   type: array
@@ -591,6 +618,7 @@ spec:
                       - maxConcurrentRequests
                       - bufferRequests
                       - compression
+                      - standby
                     description: Name of a setting.
                   description: Settings that these backends do not inherit from less specific policies.
                   x-kubernetes-list-type: atomic

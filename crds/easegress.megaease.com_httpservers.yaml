@@ -1526,6 +1526,66 @@ spec:
                                 setUpstreamHost:
                                   type: boolean
                                   description: Sends the host of the server URL instead of the client's `Host`.
+                                standby:
+                                  type: object
+                                  properties:
+                                    service:
+                                      type: object
+                                      properties:
+                                        name:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 253
+                                          description: Name of the Service.
+                                        port:
+                                          description: Port number or port name of the Service.
+                                          x-kubernetes-int-or-string: true
+                                        namespace:
+                                          type: string
+                                          maxLength: 253
+                                          description: 'Namespace of the Service. Default: the namespace of this object.'
+                                      required:
+                                        - name
+                                        - port
+                                      description: Service of the standby. It must be in the namespace of this object.
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    servers:
+                                      maxItems: 1000
+                                      type: array
+                                      items:
+                                        type: object
+                                        properties:
+                                          url:
+                                            type: string
+                                            maxLength: 2048
+                                            description: URL of the server. A path in it is prepended to the request path. `h2c://` means HTTP/2 without TLS.
+                                          tags:
+                                            maxItems: 64
+                                            type: array
+                                            items:
+                                              type: string
+                                              minLength: 1
+                                              maxLength: 256
+                                              description: A tag.
+                                            description: Labels for readers. `serverTags` only selects instances of registries.
+                                            x-kubernetes-list-type: atomic
+                                          weight:
+                                            type: integer
+                                            description: Relative weight for the weighted policies, `leastRequest` and `consistentHash`. Set it for all servers of a pool or for none.
+                                            format: int32
+                                            minimum: 0
+                                            maximum: 100
+                                          keepHost:
+                                            type: boolean
+                                            description: Always sends the client's `Host` to this server.
+                                        required:
+                                          - url
+                                        description: A server.
+                                        x-kubernetes-preserve-unknown-fields: true
+                                      description: Servers of the standby.
+                                      x-kubernetes-list-type: atomic
+                                  description: Takes the requests that reach no server of this pool.
+                                  x-kubernetes-preserve-unknown-fields: true
                               description: Pool of servers to use instead of a pipeline. Set either `backend` or `backendPool`.
                               x-kubernetes-preserve-unknown-fields: true
                             meshService:

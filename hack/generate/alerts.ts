@@ -89,6 +89,16 @@ const alerts: readonly Alert[] = [
     description: '{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers.',
   },
   {
+    alert: 'EasegressStandbyServing',
+    expr: 'sum by (namespace, job, upstream) (rate(easegress_upstream_events_total{event="standby"}[5m])) > 0',
+    // Longer than the window of the rate, so that one request which has moved fires no alert.
+    for: '6m',
+    severity: 'warning',
+    summary: 'A standby serves the requests of a backend that cannot be reached.',
+    description:
+      'Requests for upstream {{ $labels.upstream }} go to its standby, so clients may not notice the outage. `easegress status` shows the cause.',
+  },
+  {
     alert: 'EasegressLimitsUnshared',
     expr: 'easegress_proxy_unshared_limits{} > 0',
     for: '5m',

@@ -1,11 +1,11 @@
 // BackendPolicy: pool settings for the backends of Ingresses, routes and Services, which have no pool that users could
-// edit. Its fields are those of pools and resilience policies. None of them restricts access or selects a backend, so
-// an invalid policy is ignored and closes no route.
+// edit. Its fields are those of pools and resilience policies. None of them restricts access, so an invalid policy is
+// ignored and closes no route. Only `standby` selects a backend, so it only applies to Services of the policy's namespace.
 
 import { z } from 'zod';
 import { isMapping, listOf, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { list, map, text } from '#proxy/common/primitives/schema/fields.ts';
-import { checkPool, type Pool, poolSchema } from '#proxy/filters/schemas.ts';
+import { checkPool, type Pool, poolSchema, standbyServiceSchema } from '#proxy/filters/schemas.ts';
 import type { ResourceKind } from './kind.ts';
 import { circuitBreakerSchema, retrySchema, timeLimiterSchema } from './pipeline/resilience.ts';
 import { type PolicyTarget, targetSchemaOf } from './policy-target.ts';
@@ -70,6 +70,13 @@ export const backendSettingsSchema = z.strictObject({
     .unwrap()
     .meta({ description: 'Compresses responses for clients that accept it.' })
     .optional(),
+  standby: z
+    .strictObject({ service: standbyServiceSchema })
+    .meta({
+      description:
+        'Takes the requests that reach no endpoint of the backend. Only for Services of this namespace; not for the targets IngressClass and Gateway, and not in sidecars.',
+    })
+    .optional(),
 });
 
 /**
@@ -133,8 +140,13 @@ function readBackendPolicy(spec: Mapping): Reading<BackendPolicySpec> {
   const { targetRefs, unset: _unset, ...settings } = mappingOf(cleaned);
   const faults = value === null ? [] : checkPool(poolWith(value), 'spec');
   const findings = [...ofFields, ...faults.map(([path, message]) => invalidField(splitPath(path), message))];
-  const isValid = value !== null && !findings.some(isError);
   const targets = policyTargetsOf({ targetRefs });
+  const general = targets.find(({ kind }) => kind === 'IngressClass' || kind === 'Gateway');
+  if (general !== undefined && value?.standby !== undefined) {
+    const message = `${general.kind} ${general.name} covers the backends of many owners, so it cannot have a \`standby\`; target a Service, Ingress or route`;
+    findings.push(invalidField(['spec', 'standby'], message));
+  }
+  const isValid = value !== null && !findings.some(isError);
   return { value: { targets, settings: isValid ? withUri(settings) : null, unset: value?.unset ?? [] }, findings };
 }
 

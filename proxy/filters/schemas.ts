@@ -52,7 +52,13 @@ import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 export { cacheWarnings } from '#proxy/toolkit/cache/schema.ts';
-export { asHttp, poolSchema, type Pool } from '#proxy/toolkit/pools/pool-schema.ts';
+export {
+  asHttp,
+  backendPoolSchema,
+  poolSchema,
+  type Pool,
+  standbyServiceSchema,
+} from '#proxy/toolkit/pools/pool-schema.ts';
 export { upstreamAccess } from '#proxy/toolkit/pools/pool-access.ts';
 export { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
 export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/schema.ts';

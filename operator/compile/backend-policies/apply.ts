@@ -5,7 +5,7 @@
 import type { PersistenceContent } from '#proxy/common/contract/units/session-persistence.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
-import type { Pool } from '#proxy/filters/schemas.ts';
+import type { Pool, PoolFields } from '#proxy/filters/schemas.ts';
 import { type SettingName, settingNames } from '#operator/resources/backend-policy.ts';
 import { titleOf } from '#operator/resources/object.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
@@ -13,6 +13,7 @@ import { digest, type Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
 import type { CompiledUnit, ConfiguredField } from '../result.ts';
 import { isGeneralTarget } from '../targets.ts';
+import type { ServiceReference } from '../tenancy/references.ts';
 import { policyNamed, type RetryWithReserve } from '../upstreams/policies.ts';
 import { fieldsOf, mergedPolicies, serviceTargets, targetsWithPolicies } from './merge.ts';
 
@@ -33,10 +34,19 @@ export interface BackendScope {
   readonly isInSplit?: boolean;
   /** The `sessionPersistence` of the route's rule, which replaces the sticky sessions of policies. */
   readonly persistence?: PersistenceContent | undefined;
+  /**
+   * For a dialect in which each Service has its own TLS settings: the fields of the pool and of its filter that a standby
+   * gets instead of those of the main Service, or why the standby cannot be used.
+   */
+  readonly connectionTo?: (
+    service: ServiceReference & { readonly namespace: string; readonly port: number },
+  ) =>
+    | { readonly pool: Pick<PoolFields, 'protocol' | 'serviceScheme'>; readonly filter: Mapping }
+    | { readonly fault: string };
 }
 
 /** The part of a scope that goes into a pipeline's name, which must not change when a backend of the route loses its Pods. */
-export function identityOf(scope: BackendScope): BackendScope {
+export function identityOf({ connectionTo: _connectionTo, ...scope }: BackendScope): BackendScope {
   if (scope.persistence === undefined) return scope;
   const { ended: _ended, stableName: _stableName, ...persistence } = scope.persistence;
   return { ...scope, persistence };

@@ -27,6 +27,7 @@ const values: Record<SettingName, readonly [unknown, unknown]> = {
   maxConcurrentRequests: [7, 8],
   bufferRequests: [false, true],
   compression: [{ minLength: 7 }, { minLength: 8 }],
+  standby: [undefined, { service: { name: 'spare', port: 80 } }],
 };
 
 const web = (annotations = {}) => ingress('web', { rules: [hostRule('web', { '/': 'app' })] }, { annotations });
@@ -44,7 +45,7 @@ const dialects: [name: string, user: Mapping, documentedExceptions: SettingName[
   [
     'a ServiceMesh',
     object('ServiceMesh', 'mesh', { services: [{ name: 'app' }] }),
-    ['healthCheck', 'bufferRequests', 'compression'],
+    ['healthCheck', 'bufferRequests', 'compression', 'standby'],
   ],
 ];
 
@@ -56,7 +57,7 @@ function contentsWith(user: Mapping, settings: Mapping): string {
     ...settings,
   });
   const { absent } = ingressOptions;
-  const documents = [...service('app', 1), edgeGateway(8080), user, policy];
+  const documents = [...service('app', 1), ...service('spare', 2), edgeGateway(8080), user, policy];
   const objects = documents.flatMap((document) => readDocument(document, '').objects);
   const { upserts, diagnostics } = compile(objects, {
     portMode: 'files',

@@ -16,6 +16,7 @@ import { judgeTargets, targetKey, type TargetVerdict } from '../targets.ts';
 import { balancingOf, type Warn } from '../upstreams/balancing.ts';
 import { healthOf } from '../upstreams/health-checks.ts';
 import { valueWarnings } from '../upstreams/policy-warnings.ts';
+import { standbyServiceNamed } from '../upstreams/standby.ts';
 import { overrides, policiesOn } from './merge.ts';
 
 const invalid: TargetVerdict = { reason: 'Invalid', message: 'The BackendPolicy has errors, so it has no effect.' };
@@ -30,7 +31,7 @@ export const backendPolicyCell: CellKind<Output> = {
     if (parsed === null || parsed.object === null) return { units: [], diagnostics: parsed?.diagnostics ?? [] };
     const { origin } = parsed.source;
     const { targets, settings } = parsed.object.spec;
-    const diagnostics = [...parsed.diagnostics, ...(settings === null ? [] : settingWarnings(settings, origin))];
+    const diagnostics = [...parsed.diagnostics, ...(settings === null ? [] : settingFindings(read, settings, origin))];
     const judged = judgeTargets(read, origin, targets, (target) => {
       const verdict = settings === null ? invalid : verdictAmongRivals(read, origin, target);
       if (verdict !== invalid && verdict.message !== '')
@@ -42,10 +43,10 @@ export const backendPolicyCell: CellKind<Output> = {
 };
 
 /**
- * Returns the warnings that a pool with these settings would get. They are reported once on the policy, not on each
+ * Returns the findings that a pool with these settings would get. They are reported once on the policy, not on each
  * route.
  */
-function settingWarnings(configured: Mapping, origin: Origin): Diagnostic[] {
+function settingFindings(read: Reader, configured: Mapping, origin: Origin): Diagnostic[] {
   const settings = backendSettingsSchema.parse(configured);
   const found: Diagnostic[] = [];
   const warn: Warn = (path, message) => {
@@ -56,7 +57,9 @@ function settingWarnings(configured: Mapping, origin: Origin): Diagnostic[] {
   const pool = poolWith(settings);
   balancingOf(pool, warn);
   healthOf(pool, warn);
-  const { circuitBreaker } = settings;
+  const { circuitBreaker, standby } = settings;
+  const service = standby && standbyServiceNamed(read, standby.service, { object: origin, path: 'spec.standby' });
+  if (service !== undefined && 'missing' in service) found.push(service.missing);
   if (circuitBreaker === undefined) return found;
   for (const [code, field, message] of valueWarnings({ ...circuitBreaker, name: '', kind: 'CircuitBreaker' }))
     found.push(diagnostic(code, origin, `spec.circuitBreaker.${field}`, message));

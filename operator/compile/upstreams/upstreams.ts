@@ -2,7 +2,7 @@
 // filter. The schema of the filter says which fields are pools. `takenFromFilter` lists fields that apply to all of them.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import type { FilterSchema, PoolUse } from '#proxy/common/contract/filter-schema.ts';
+import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
@@ -11,29 +11,24 @@ import { sourceId, type SourcedText } from '#proxy/common/primitives/schema/sour
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { canonicalOrOriginal } from '#proxy/common/primitives/crypto/pem.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
-import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
+import { policyFields } from '#operator/resources/pipeline/resilience.ts';
 import { isLoopbackHost } from '#proxy/common/primitives/net/proxy-variables.ts';
-import { unitName, poolTitle } from '#proxy/common/contract/units/names.ts';
-import {
-  type AppliedPolicies,
-  applyPolicies,
-  type BackendScope,
-  policiesBehind,
-  withPolicyNote,
-} from '../backend-policies/apply.ts';
+import { poolTitle, standbyOf, unitName } from '#proxy/common/contract/units/names.ts';
+import { type AppliedPolicies, applyPolicies, policiesBehind, withPolicyNote } from '../backend-policies/apply.ts';
 import { type FittedBackend, fitToBackend } from '../backend-policies/fit.ts';
 import { balancingOf, type Warn } from './balancing.ts';
-import { emit, type Source } from '../engine/emit.ts';
+import { emit } from '../engine/emit.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from '../engine/graph.ts';
 import { healthOf } from './health-checks.ts';
 import { discovery } from '../hooks.ts';
-import type { Place } from '../engine/inputs.ts';
 import { policiesOf } from './policies.ts';
-import { type ServiceReference, serviceNamed, spokenOf } from '../tenancy/references.ts';
+import type { PooledFilter } from './pooled-filter.ts';
+import { serviceNamed, spokenOf } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
 import { serviceFindings } from './service-findings.ts';
 import { shortNameWarning } from './short-names.ts';
+import { type StandbyPool, standbyPoolOf } from './standby.ts';
 import { reachOf, servicesAt } from '../tenancy/servers.ts';
 import type { FilterValues } from '../pipelines/values.ts';
 
@@ -63,6 +58,7 @@ export const takenFromPool = [
   'circuitBreakerPolicy',
   'timeLimiterPolicy',
   'rateLimiterPolicy',
+  'standby',
 ];
 export const takenFromFilter = [
   'mtls',
@@ -89,26 +85,6 @@ interface Connections {
   readonly serverMaxHeaderFields?: number;
 }
 
-export interface PooledFilter {
-  readonly name: string;
-  readonly schema: FilterSchema;
-  readonly spec: Readonly<Record<string, unknown>>;
-  /** Values from Secrets, ConfigMaps and files. */
-  readonly values?: FilterValues | undefined;
-  /** Overrides the Service of the pools, so that filters that differ in nothing else can share a spec. */
-  readonly service?: ServiceReference | undefined;
-  /** Says which BackendPolicies apply. It is only set if a dialect has generated the filter for a backend. */
-  readonly scope?: BackendScope | undefined;
-  /** `namespace/pipeline`, the prefix of the unit names. */
-  readonly pipeline: string;
-  readonly policies: readonly ResiliencePolicy[];
-  readonly sources: readonly [Source, ...Source[]];
-  /** Written in Easegress's own format, which only verifies certificates with `mtls`. */
-  readonly imported: boolean;
-  /** Path of the fields of the filter. */
-  readonly place: Place;
-}
-
 export interface TakenPools {
   readonly spec: Readonly<Record<string, unknown>>;
   /** Path of a pool → its upstream unit. */
@@ -130,13 +106,41 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
     const applied = backendPoliciesOf(read, filter, use);
     const { content, found, ineffective } = upstreamOf(read, filter, use, applied);
     diagnostics.push(...policyFindings(filter, use), ...found);
-    const made = emit('upstream', name, content, filter.sources);
-    units.push(applied === null ? made : withPolicyNote(made, applied, ineffective));
+    // A standby must not hide that the pool's Service is missing or not allowed.
+    const isEmpty = content.endpoints === null && content.servers.length === 0;
+    const standby = isEmpty ? { found: [] } : standbyPoolOf(read, filter, use, applied);
+    const hasStandby = 'use' in standby;
+    const made = emit('upstream', name, hasStandby ? { ...content, hasStandby } : content, filter.sources);
+    units.push(
+      applied === null ? made : withPolicyNote(made, applied, hasStandby ? ineffective : [...ineffective, 'standby']),
+    );
     upstreams[use.path] = name;
+    if (hasStandby) {
+      upstreams[standbyOf(use.path)] = standbyOf(name);
+      const compiled = compileStandby(read, standbyOf(name), standby);
+      units.push(compiled.unit);
+      diagnostics.push(...compiled.found);
+    } else diagnostics.push(...standby.found);
     if (applied !== null) rest = withInherited(rest, use, applied);
   }
   diagnostics.push(...insecureFinding(filter));
   return { spec: rest, upstreams, units, diagnostics };
+}
+
+/** Only returns the findings about a standby's own servers, because the others would repeat those of its pool. */
+function compileStandby(read: Reader, name: string, { filter, use, policy }: StandbyPool) {
+  const applied = backendPoliciesOf(read, filter, use);
+  // The last source decides which namespace's Services the pool may use.
+  const sources: PooledFilter['sources'] = policy === undefined ? filter.sources : [...filter.sources, policy];
+  const { content, found, ineffective } = upstreamOf(read, { ...filter, sources }, use, applied);
+  const { sticky: _sticky, sessionHeader: _header, ...withoutSessions } = content;
+  const made = emit('upstream', name, withoutSessions, filter.sources);
+  const unused = [...ineffective, 'standby', 'loadBalance.stickySession', 'compression', 'bufferRequests'];
+  const place = `${filter.place.path}.${use.path}`;
+  return {
+    unit: applied === null ? made : withPolicyNote(made, applied, unused),
+    found: found.filter(({ path }) => path.startsWith(`${place}.servers`) || path.startsWith(`${place}.service`)),
+  };
 }
 
 /**

@@ -3,7 +3,7 @@
 // the routes of a spec with errors in the routing table.
 
 import { z } from 'zod';
-import { poolSchema } from '#proxy/filters/schemas.ts';
+import { backendPoolSchema } from '#proxy/filters/schemas.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import {
@@ -93,7 +93,7 @@ const pathSchema = z
       'Removes `pathPrefix` from the path, and sends it as `X-Forwarded-Prefix`. The prefix then only matches whole segments.',
     ).optional(),
     backend: text('Name of the pipeline that handles the request.', 253).default(''),
-    backendPool: poolSchema
+    backendPool: backendPoolSchema
       .meta({ description: 'Pool of servers to use instead of a pipeline. Set either `backend` or `backendPool`.' })
       .optional(),
     meshService: requiredText(

@@ -17,7 +17,14 @@ import type { Forwarder } from '#proxy/upstream/upstream.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
-import { type CompiledPool, failWithoutRequest, failuresOf, PoolCall, Pools } from '#proxy/toolkit/pools/pool-call.ts';
+import {
+  type CompiledPool,
+  failWithoutRequest,
+  failuresOf,
+  PoolCall,
+  Pools,
+  upstreamsAt,
+} from '#proxy/toolkit/pools/pool-call.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { asMatcher, forwards, grpcProxySchema } from './schema.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
@@ -37,7 +44,7 @@ export const grpcProxy = defineFilter({
           failureCodes: failuresOf([]),
           spanName: pool.spanName,
         };
-        if (!forwards(pool)) return { ...common, upstream: scope.upstream(`pools[${index}]`), destination: null };
+        if (!forwards(pool)) return { ...common, ...upstreamsAt(scope, index), destination: null };
         const connectTimeout = durationMs(pool.connectTimeout ?? spec.connectTimeout ?? '0s');
         const upstream = scope.forwarder({
           title: `${scope.name}#forward`,
@@ -121,16 +128,6 @@ class GrpcCall extends PoolCall<Result> {
     super.head(head, this.answer);
   }
 
-  override error(cause: ProxyError): void {
-    this.stopTimer();
-    super.error(cause);
-  }
-
-  override aborted(cause: ProxyError): string {
-    this.stopTimer();
-    return super.aborted(cause);
-  }
-
   /** Servers report a failure in `grpc-status`, usually in the head, because they have sent no message. */
   protected override resultOf({ headers, status }: ResponseHead): Result {
     const failed = status >= 500 || !['0', undefined].includes(headers.get('grpc-status'));
@@ -138,6 +135,7 @@ class GrpcCall extends PoolCall<Result> {
   }
 
   protected override failureOf(cause: ProxyError): Exclude<Result, ''> {
+    this.stopTimer();
     const result = super.failureOf(cause);
     return result === 'timeout' ? 'serverError' : result;
   }

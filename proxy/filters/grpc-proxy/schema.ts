@@ -12,11 +12,13 @@ import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkMainPool, checkPool, type PoolFinding } from '#proxy/toolkit/pools/pool-rules.ts';
 import {
+  backendPoolSchema,
   commonPoolFields,
   commonServerFields,
   isServerUrl,
   type Pool,
   poolSchema,
+  standbyField,
   type RequestMatcher,
 } from '#proxy/toolkit/pools/pool-schema.ts';
 import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
@@ -104,6 +106,7 @@ const grpcPoolSchema = z
     rateLimiterPolicy: poolSchema.shape.rateLimiterPolicy,
     healthCheck: grpcHealthCheckSchema.optional(),
     ...commonPoolFields,
+    standby: standbyField(serverSchema),
     spanName,
   })
   .meta({ description: 'A group of servers.' });
@@ -181,7 +184,9 @@ export function forwards({ loadBalance }: Pick<GrpcPool, 'loadBalance'>): boolea
   return loadBalance.policy === 'forward';
 }
 
-function checkForward({ loadBalance }: GrpcPool, path: string): PoolFinding[] {
+function checkForward({ loadBalance, standby }: GrpcPool, path: string): PoolFinding[] {
+  if (standby !== undefined)
+    return [[`${path}.standby`, 'with policy `forward`, each call names its server; remove `standby`', 'InvalidPool']];
   if ((loadBalance.forwardKey ?? '') !== '') return [];
   return [
     [
@@ -192,13 +197,15 @@ function checkForward({ loadBalance }: GrpcPool, path: string): PoolFinding[] {
   ];
 }
 
-function asPool({ servers, filter, loadBalance, ...pool }: GrpcPool): Pool {
+function asPool({ servers, standby, filter, loadBalance, ...pool }: GrpcPool): Pool {
   const { policy, headerHashKey, hashKey, slowStart } = loadBalance;
-  return poolSchema.parse({
+  const withUrl = (server: GrpcPool['servers'][number]) => ({ ...server, url: asUrl(server.url) });
+  return backendPoolSchema.parse({
     ...pool,
     healthCheck: pool.healthCheck === undefined ? undefined : { grpc: {}, ...pool.healthCheck },
     loadBalance: { policy, headerHashKey, hashKey, slowStart },
-    servers: servers.map((server) => ({ ...server, url: asUrl(server.url) })),
+    servers: servers.map(withUrl),
+    standby: standby && { ...standby, servers: standby.servers?.map(withUrl) },
     filter: filter === undefined ? undefined : asMatcher(filter),
     protocol: 'http2',
   });

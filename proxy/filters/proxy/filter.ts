@@ -24,9 +24,10 @@ import {
   failuresOf,
   PoolCall,
   Pools,
+  serviceHostOf,
+  upstreamsAt,
 } from '#proxy/toolkit/pools/pool-call.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
-import { parseEndpoints } from '#proxy/common/contract/units/names.ts';
 import { proxySchema } from './schema.ts';
 
 interface ProxyPool extends CompiledPool {
@@ -38,7 +39,7 @@ export const proxy = defineFilter({
   create(spec, scope) {
     const pools = spec.pools.map(
       ({ filter, failureCodes, spanName, memoryCache, compression = spec.compression }, index): ProxyPool => ({
-        upstream: scope.upstream(`pools[${index}]`),
+        ...upstreamsAt(scope, index),
         takes: filter === undefined ? null : compileRequestMatcher(filter, scope),
         failureCodes: failuresOf(failureCodes),
         spanName,
@@ -99,12 +100,6 @@ class ProxyFilter implements FilterInstance<PoolResult> {
     this.mirror?.copy(request, ctx);
     return new PoolCall(ctx, withOfferedCache(pool, ctx), this.scope).begin(request);
   }
-}
-
-/** `NAME.NAMESPACE.svc` for a pool with a Service; otherwise ``. */
-function serviceHostOf({ endpointsUnit }: ProxyPool['upstream']): string {
-  const { namespace, name, isPlain } = parseEndpoints(endpointsUnit ?? '');
-  return isPlain ? `${name}.${namespace}.svc` : '';
 }
 
 function withOfferedCache(pool: ProxyPool, { cacheOffer, namespace }: RequestContext): ProxyPool {

@@ -10,14 +10,16 @@ import { cacheEvents, hasCache } from '#proxy/toolkit/cache/schema.ts';
 import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
-import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
+import { backendPoolSchema, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
 const spec = z.strictObject({
-  pools: list(poolSchema, 64, 'Exactly one main pool, which has no `filter`, and any number of candidate pools.').min(
-    1,
-  ),
+  pools: list(
+    backendPoolSchema,
+    64,
+    'Exactly one main pool, which has no `filter`, and any number of candidate pools.',
+  ).min(1),
   mirrorPool: poolSchema
     .meta({
       description: 'Receives a copy of the requests that match its `filter`. Its responses are discarded.',

@@ -5,7 +5,7 @@ import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { defineFilter, type FilterScope, type PipelineRequest, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { compileGlob, type Glob } from '#proxy/toolkit/fields/glob.ts';
-import { type CompiledPool, failWithoutRequest, PoolCall, Pools } from '#proxy/toolkit/pools/pool-call.ts';
+import { type CompiledPool, failWithoutRequest, PoolCall, Pools, upstreamsAt } from '#proxy/toolkit/pools/pool-call.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { LimitedMessages } from './message-limit.ts';
 import { webSocketProxySchema } from './schema.ts';
@@ -25,7 +25,7 @@ export const webSocketProxy = defineFilter({
   create(spec, scope) {
     const pools = new Pools(
       spec.pools.map((pool, index): WebSocketPool => ({
-        upstream: scope.upstream(`pools[${index}]`),
+        ...upstreamsAt(scope, index),
         takes: pool.filter === undefined ? null : compileRequestMatcher(pool.filter, scope),
         failureCodes: noFailures,
         mayConnect: pool.insecureSkipVerify ? () => true : compileOrigins(pool.originPatterns),

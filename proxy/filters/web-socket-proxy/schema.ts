@@ -10,11 +10,13 @@ import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
 import {
+  backendPoolSchema,
   commonPoolFields,
   commonServerFields,
   isServerUrl,
   type Pool,
   poolSchema,
+  standbyField,
 } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const serverSchema = z
@@ -72,6 +74,7 @@ const webSocketPoolSchema = z
     insecureSkipVerify: flag('Lets pages of all websites connect. Certificates are not affected.').default(false),
     healthCheck: webSocketHealthCheckSchema.optional(),
     ...commonPoolFields,
+    standby: standbyField(serverSchema),
   })
   .meta({ description: 'A group of servers.' });
 
@@ -123,9 +126,11 @@ export const webSocketProxySchema = defineFilterSchema({
 
 function asPool(pool: WebSocketPool): Pool {
   const { servers, service: named, serviceRegistry: registry, serviceName: registered, loadBalance: balancing } = pool;
-  return poolSchema.parse({
+  const withUrl = (server: WebSocketPool['servers'][number]) => ({ ...server, url: asHttpUrl(server.url) });
+  return backendPoolSchema.parse({
     ...Object.fromEntries(Object.entries(pool).filter(([name]) => name in commonPoolFields)),
-    servers: servers.map((server) => ({ ...server, url: asHttpUrl(server.url) })),
+    servers: servers.map(withUrl),
+    standby: pool.standby && { ...pool.standby, servers: pool.standby.servers?.map(withUrl) },
     service: named,
     serviceRegistry: registry,
     serviceName: registered,

@@ -10,6 +10,7 @@ import {
   type Question,
   withStatus,
 } from '#proxy/common/contract/reports/explanation.ts';
+import { standbyOf } from '#proxy/common/contract/units/names.ts';
 import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import { allNodes, type NodeContent, requestLine } from '#proxy/common/contract/units/flow.ts';
 import { summaryPhrases } from '#proxy/common/contract/filter-schema.ts';
@@ -249,8 +250,18 @@ function pipelineOf(
     ...(through.length > 0 && { through: through.map(({ name }) => name) }),
     ...(after.length > 0 && { after: after.map(({ name }) => name) }),
     ...(callsByStepsOnly(slot.current) && { callsByStepsOnly: true }),
-    upstreams: pools.map((name) => ({ ...upstreamOf(units, name), share: shares.get(name) })),
+    upstreams: withStandbyShares(pools.map((name) => ({ ...upstreamOf(units, name), share: shares.get(name) }))),
   };
+}
+
+/** A standby gets the share of its pool while only the standby has servers, and otherwise none. */
+function withStandbyShares(pools: readonly ExplainedUpstream[]): ExplainedUpstream[] {
+  return pools.map((pool) => {
+    const main = pools.find(({ name }) => standbyOf(name) === pool.name);
+    if (main !== undefined) return { ...pool, share: pool.usable && !main.usable ? (main.share ?? 1) : 0 };
+    const isReplaced = !pool.usable && pools.some(({ name, usable }) => usable && name === standbyOf(pool.name));
+    return isReplaced ? { ...pool, share: 0 } : pool;
+  });
 }
 
 function callsByStepsOnly(pipeline: PipelineContent | null): boolean {

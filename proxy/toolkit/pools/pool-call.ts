@@ -3,11 +3,13 @@
 // and timeouts.
 //
 //   choose pool ─▶ upstream.send ─┬─▶ head ──▶ `` or failureCode       body flows to the client
+//                                 ├─▶ no server was reached ─▶ send to the pool's standby, if there is one
 //                                 ├─▶ error ─▶ answer with its status, result by who is to blame
 //                                 └── client gone ─▶ cancel, clientError (noted as given up; no fault of the upstream)
 
 import { sendCached } from '#proxy/toolkit/cache/lookup.ts';
 import type { PoolCache } from '#proxy/toolkit/cache/pool-cache.ts';
+import { parseEndpoints, standbyOf } from '#proxy/common/contract/units/names.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -29,18 +31,29 @@ import type {
   UpstreamCall,
   UpstreamCallbacks,
 } from '#proxy/upstream/upstream.ts';
+import { reachedNoServer } from '#proxy/upstream/call-end.ts';
+import { canResend } from '#proxy/upstream/resilience/retry.ts';
 import type { AttemptSpan } from '#proxy/pipeline/request-trace.ts';
 import type { RequestTest } from './request-matcher.ts';
 import { baseOf, UpstreamResponse } from './upstream-response.ts';
 
 export interface CompiledPool {
   readonly upstream: PoolHandle;
+  /** Takes the requests that reach no server of `upstream`. */
+  readonly standby?: PoolHandle | undefined;
   /** Null for the main pool. */
   readonly takes: RequestTest | null;
   /** By status: 1 = a failure. */
   readonly failureCodes: Uint8Array;
   readonly cache?: PoolCache | undefined;
   readonly spanName?: string | undefined;
+}
+
+/** The upstreams of the entry `index` of a filter's `pools`. */
+export function upstreamsAt(scope: FilterScope, index: number): Pick<CompiledPool, 'upstream' | 'standby'> {
+  const path = `pools[${index}]`;
+  const standby = scope.hasUpstream(standbyOf(path)) ? scope.upstream(standbyOf(path)) : undefined;
+  return { upstream: scope.upstream(path), standby };
 }
 
 /** One main pool and any number of candidates. */
@@ -80,14 +93,22 @@ const serverErrors = new Uint8Array(1000).fill(1, 500);
 type PoolFailure = 'clientError' | 'internalError' | 'serverError' | 'shortCircuited' | 'timeout';
 export type PoolResult = PoolFailure | 'failureCode' | '';
 
+interface MovableRequest {
+  readonly request: PipelineRequest;
+  readonly standby: PoolHandle;
+  readonly begunAt: number;
+}
+
 /** One request to a pool. `R` narrows the results to those that the calling filter can produce. */
 export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCallbacks, AbortListener {
   protected readonly ctx: RequestContext;
-  private readonly pool: CompiledPool;
+  private pool: CompiledPool;
   private readonly scope: FilterScope;
   private startedAt: number;
   private readonly turn: Deferred<PoolResult>;
   private call: UpstreamCall | null = null;
+  /** Null unless the pool has a standby and no server can have received the request yet. */
+  private movable: MovableRequest | null = null;
   /** Only if the request is traced: the headers that are sent, and the span of the current attempt. */
   private headers: HeaderList | null = null;
   private span: AttemptSpan | undefined = undefined;
@@ -104,13 +125,21 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
     // A later node, or another attempt, may send it again.
     this.ctx.keepBody(request);
     if (this.ctx.trace !== null) this.passTraceOn(request.headers);
-    const { cache, upstream } = this.pool;
-    // The outcome, and with it the end of this node, may come before send() returns.
-    this.call =
+    const { cache, upstream, standby } = this.pool;
+    if (standby !== undefined) this.movable = { request, standby, begunAt: this.startedAt };
+    // The end of this node, or the call of the standby, may come before send() returns.
+    const call =
       cache === undefined
         ? this.ctx.upstreamOf(upstream).send(request, this, this.ctx.waited)
         : sendCached(cache, { ctx: this.ctx, request }, this);
+    this.call ??= call;
     return this.turn as Deferred<R>;
+  }
+
+  get hasStandby(): boolean {
+    const { movable } = this;
+    if (movable === null || !canResend(movable.request.body)) return false;
+    return (this.ctx.upstreamOf(movable.standby).servingServers?.length ?? 0) > 0;
   }
 
   get client(): RelayedClient {
@@ -149,12 +178,14 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
   }
 
   repeated({ endpoint, status, error, wait }: FailedAttempt): void {
+    if (error === null || !reachedNoServer(error)) this.movable = null;
     this.note(status, error, endpoint);
     this.startedAt = this.scope.now() + wait;
     if (this.headers !== null) this.passTraceOn(this.headers);
   }
 
   error(cause: ProxyError): void {
+    if (this.movable !== null && reachedNoServer(cause) && this.hasStandby) return this.move(this.movable, cause);
     this.note(0, cause);
     this.turn.complete(this.failureOf(cause));
   }
@@ -177,6 +208,21 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
 
   protected failureOf(cause: ProxyError): PoolFailure {
     return failCall(this.ctx, cause);
+  }
+
+  /** Sends the request to the standby. The cache is left out, because a standby's response must not outlast the outage. */
+  private move({ request, standby, begunAt }: MovableRequest, cause: ProxyError): void {
+    const { ctx, pool } = this;
+    const main = ctx.upstreamOf(pool.upstream);
+    const next = ctx.upstreamOf(standby);
+    main.movedToStandby?.(cause);
+    this.repeated({ endpoint: this.call?.endpoint ?? '', status: 0, error: cause, wait: 0 });
+    this.pool = { ...pool, upstream: standby };
+    this.movable = null;
+    this.call = null;
+    const namesMain = request.host === 'ofPool' && request.authority === serviceHostOf(main);
+    const moved = namesMain ? { ...request, authority: serviceHostOf(next) } : request;
+    this.call = next.send(moved, this, ctx.waited + this.startedAt - begunAt);
   }
 
   private passTraceOn(headers: HeaderList): void {
@@ -203,6 +249,12 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
       this.span,
     );
   }
+}
+
+/** `NAME.NAMESPACE.svc` for a pool with a Service; otherwise ``. */
+export function serviceHostOf({ endpointsUnit }: PoolHandle): string {
+  const { namespace, name, isPlain } = parseEndpoints(endpointsUnit ?? '');
+  return isPlain ? `${name}.${namespace}.svc` : '';
 }
 
 /** The port of a client is unknown if its address comes from a forwarding header. */

@@ -15,19 +15,12 @@ export function checkPool(pool: Pool, path: string): PoolFinding[] {
   if (pool.servers.length === 0 && pool.service === undefined && !discovers) {
     add('', 'the pool has no servers; set `servers`, `service` or `serviceName`');
   }
-  const weighted = pool.servers.filter((server) => server.weight !== undefined).length;
-  if (weighted !== 0 && weighted !== pool.servers.length) {
-    add(
-      'servers',
-      `only ${weighted} of ${pool.servers.length} servers have a \`weight\`; set it for all of them or for none`,
-    );
-  }
-  const cleartext = pool.servers.findIndex(({ url }) => url.startsWith('h2c:'));
-  if (cleartext !== -1 && pool.protocol !== undefined && pool.protocol !== 'http2') {
-    add(
-      `servers[${cleartext}].url`,
-      `\`h2c://\` means HTTP/2, but \`protocol\` is \`${pool.protocol}\`; change one of them`,
-    );
+  for (const [at, message] of checkServers(pool.servers, pool.protocol)) add(at, message);
+  if (pool.standby !== undefined) {
+    const { service, servers = [] } = pool.standby;
+    if (service === undefined && servers.length === 0)
+      add('standby', 'the standby has no servers; set `servers` or `service`');
+    for (const [at, message] of checkServers(servers, pool.protocol)) add(`standby.${at}`, message);
   }
   if (pool.loadBalance.policy === 'headerHash' && (pool.loadBalance.headerHashKey ?? '') === '') {
     add('loadBalance.headerHashKey', 'policy `headerHash` requires `headerHashKey`; set it to the name of a header');
@@ -40,6 +33,21 @@ export function checkPool(pool: Pool, path: string): PoolFinding[] {
     add('outlierDetection.ejectionTime', 'an ejection of `0s` has no effect; use a duration such as `30s`');
   }
   if (pool.filter !== undefined) for (const [at, message] of checkMatcher(pool.filter)) add(at, message);
+  return found;
+}
+
+function checkServers(servers: Pool['servers'], protocol: Pool['protocol']): [at: string, message: string][] {
+  const found: [string, string][] = [];
+  const weighted = servers.filter((server) => server.weight !== undefined).length;
+  if (weighted !== 0 && weighted !== servers.length) {
+    const message = `only ${weighted} of ${servers.length} servers have a \`weight\`; set it for all of them or for none`;
+    found.push(['servers', message]);
+  }
+  const cleartext = servers.findIndex(({ url }) => url.startsWith('h2c:'));
+  if (cleartext !== -1 && protocol !== undefined && protocol !== 'http2') {
+    const message = `\`h2c://\` means HTTP/2, but \`protocol\` is \`${protocol}\`; change one of them`;
+    found.push([`servers[${cleartext}].url`, message]);
+  }
   return found;
 }
 

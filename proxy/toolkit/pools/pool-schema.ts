@@ -213,5 +213,25 @@ export const commonPoolFields = poolSchema.pick({
   useEnvProxy: true,
 }).shape;
 
-export type Pool = z.infer<typeof poolSchema> & { healthCheck?: HealthCheck | undefined };
+export const standbyServiceSchema = serviceRefSchema.meta({
+  description: 'Service of the standby. It must be in the namespace of this object.',
+});
+
+/** The field `standby` of a pool whose servers have this schema. */
+export function standbyField<Server extends z.ZodType>(server: Server) {
+  return z
+    .strictObject({
+      service: standbyServiceSchema.optional(),
+      servers: list(server, 1000, 'Servers of the standby.').optional(),
+    })
+    .meta({ description: 'Takes the requests that reach no server of this pool.', since: 25 })
+    .optional();
+}
+
+/** A pool that serves the requests of clients, unlike the pools of mirrors and plug-ins. */
+export const backendPoolSchema = poolSchema
+  .extend({ standby: standbyField(serverSchema) })
+  .meta({ description: 'A group of servers.' });
+
+export type Pool = z.infer<typeof backendPoolSchema> & { healthCheck?: HealthCheck | undefined };
 export type RequestMatcher = z.infer<typeof requestMatcherSchema>;

@@ -35,6 +35,10 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_upstream_failures_total{upstream="a",reason="UpstreamTimeout"}': ['0+6', '0+4'],
   },
   EasegressBreakerOpen: { 'easegress_upstream_breaker_state{upstream="a"}': flag },
+  EasegressStandbyServing: {
+    'easegress_upstream_events_total{upstream="a",event="standby"}': ['0+1', '3+0'],
+    'easegress_upstream_events_total{upstream="a",event="retry"}': '0+50',
+  },
   EasegressLimitsUnshared: { easegress_proxy_unshared_limits: flag },
   EasegressFunctionFailing: {
     'easegress_function_requests_total{function="a"}': '0+100',

@@ -42,6 +42,14 @@ groups:
           summary: "A circuit breaker does not close again."
           description: "{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers."
           runbook_url: docs/guides/resilience.md#circuitbreaker
+      - alert: EasegressStandbyServing
+        expr: sum by (namespace, job, upstream) (rate(easegress_upstream_events_total{namespace="NAMESPACE",event="standby"}[5m])) > 0
+        for: 6m
+        labels: { severity: warning }
+        annotations:
+          summary: "A standby serves the requests of a backend that cannot be reached."
+          description: "Requests for upstream {{ $labels.upstream }} go to its standby, so clients may not notice the outage. `easegress status` shows the cause."
+          runbook_url: docs/guides/failover.md#while-the-standby-serves
       - alert: EasegressLimitsUnshared
         expr: easegress_proxy_unshared_limits{namespace="NAMESPACE"} > 0
         for: 5m

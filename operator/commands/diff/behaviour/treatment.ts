@@ -2,6 +2,7 @@
 
 import { type FlowContent, nameOf } from '#operator/compile/pipelines/flow.ts';
 import { isGuard, keepsPath, type KnownFilter, walkFlow } from '#operator/compile/pipelines/flow-walk.ts';
+import { isStandby } from '#proxy/common/contract/units/names.ts';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import { allNodes, branchNode, type NodeContent } from '#proxy/common/contract/units/flow.ts';
 import { type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
@@ -210,7 +211,9 @@ export class Treatment {
       if (scheme === 'https' && rest.tls.verify) this.protections.add('verified TLS to the server');
       const usesTls =
         rest.tls.mesh !== undefined || (scheme === 'https' && servers.every((one) => one.scheme === scheme));
-      pools.push({ ...rest, name: canonicalJson(backend.identity), tls: usesTls ? rest.tls : undefined });
+      // A request passes the rate limit of a pool before it moves to the standby, which follows the pool.
+      const rate = isStandby(pool) ? pools.at(-1)?.['rate'] : rest.rate;
+      pools.push({ ...rest, rate, name: canonicalJson(backend.identity), tls: usesTls ? rest.tls : undefined });
       if (rest.rate !== undefined) this.protections.add('the rate limit of the pool');
       addSettings(
         this.settings,

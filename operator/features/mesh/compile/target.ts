@@ -101,9 +101,10 @@ function compileTarget(read: Reader, key: string, rule: RuleSettings | null): Ta
 
 /**
  * Sidecars ignore these settings of BackendPolicies. With health checks, every sidecar would probe every instance.
- * Compression and buffering gain nothing, because a sidecar's client runs in the same Pod.
+ * Compression and buffering gain nothing, because a sidecar's client runs in the same Pod. A standby would take
+ * calls to another identity of the mesh, whose `allow` may differ.
  */
-const notInSidecars = ['healthCheck', 'compression', 'bufferRequests'] as const;
+const notInSidecars = ['healthCheck', 'compression', 'bufferRequests', 'standby'] as const;
 
 function scopeOf(read: Reader, key: string, rule: RuleSettings | null): BackendScope {
   const [namespace = '', name = '', subset = name, port = ''] = key.split('/');

@@ -6,6 +6,7 @@ import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts'
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { functionSchema, type FieldsOf, type PoolFields } from '#proxy/filters/schemas.ts';
+import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import { tlsOf } from '#operator/compile/upstreams/upstreams.ts';
 import { holdEndpoints } from '#operator/compile/routes/stream-units.ts';
 import { ownGroup } from '#operator/resources/index.ts';
@@ -226,6 +227,19 @@ function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): B
     proxy: { serverMaxBodySize: -1, ...tls },
     services: sameValue(serving, named) ? [serving] : [serving, named],
     diagnostics: [],
+  };
+}
+
+/**
+ * Resolves a standby like a backendRef, so that it has its own BackendTLSPolicy and `appProtocol`. The route needs no grant,
+ * because the owner of the main Service has chosen the standby.
+ */
+export function standbyConnection(read: Reader, use: BackendUse): NonNullable<BackendScope['connectionTo']> {
+  return (service) => {
+    const found = serviceBackend(read, service, { ...use, route: { ...use.route, namespace: service.namespace } });
+    if (found.type !== 'pool') return { fault: found.diagnostics[0]?.message ?? 'its Service cannot be used' };
+    const { protocol, serviceScheme } = found.pool;
+    return { pool: { protocol, serviceScheme }, filter: { mtls: found.proxy.mtls } };
   };
 }
 

@@ -26,7 +26,7 @@ import type { RouteReference } from '../facts.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import type { Parsed } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import { type Backend, backendOf, type BackendReference, sharesOf } from './backends.ts';
+import { type Backend, backendOf, standbyConnection, type BackendReference, sharesOf } from './backends.ts';
 import { faultOf, type FilterFault, type FilterStep, prefixOf, type PublicListener, stepsOf } from './filter-steps.ts';
 import { externalAuthFault, externalAuthStep } from './external-auth.ts';
 import { limitWarnings } from './limit-warnings.ts';
@@ -302,7 +302,12 @@ export class RuleActions {
       const { pool, policies, defaults } = limitsOf(configured, found.pool['protocol'] === 'http2');
       const fields = { ...found.proxy, pools: [{ ...found.pool, ...pool }] };
       const inner = ruleTargets(this.read, this.source.origin, use.rule.name, found.services);
-      const scope = { targets: [...(use.place.targets ?? []), ...inner], defaults, persistence };
+      const connectionTo = standbyConnection(this.read, {
+        route: this.source.origin,
+        path,
+        gateway: use.place.gateway,
+      });
+      const scope = { targets: [...(use.place.targets ?? []), ...inner], defaults, persistence, connectionTo };
       return { steps: [...own, { name: 'proxy', kind: 'Proxy', fields, path }], policies, title: found.title, scope };
     }
     if ('variant' in found) return this.variantPlan(use, found, own, persistence);

@@ -1,0 +1,191 @@
+import { describe, expect, it } from 'vitest';
+import { reducedUnit } from '#operator/fleet/publish/views/known-unit.ts';
+import { isStandby } from '#proxy/common/contract/units/names.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { compile } from '#test/support/extensions.ts';
+import { edge, edgeGateway, edgeRoute, ourClass } from '#test/support/fixtures/attached.ts';
+import { gatewayApiObject } from '#test/support/fixtures/envoy-manifests.ts';
+import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { diff } from '#test/support/gateway/diff-manifests.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
+
+const to = (name: string, more: Mapping = {}) => ({ service: { name, port: 80, ...more } });
+const policy = (target: Mapping, settings: Mapping, name = 'p') =>
+  object('BackendPolicy', name, { targetRefs: [target], ...settings });
+const inTeam = ({ metadata, ...rest }: Mapping) => ({
+  ...rest,
+  metadata: { ...(metadata as Mapping), namespace: 'team' },
+});
+const app = { kind: 'Service', name: 'app' };
+const spare = { kind: 'Service', name: 'spare' };
+const withSpare = policy(app, { standby: to('spare') });
+const web = ingress('web', { rules: [hostRule('web', { '/': 'app' })] });
+const proxying = (pool: Mapping, more: Mapping = {}) =>
+  pipeline('p', [{ name: 'proxy', kind: 'Proxy', pools: [{ ...to('app'), ...pool }] }], more);
+const services = [...service('app', 1), ...service('spare', 2)];
+
+function compiled(...objects: Mapping[]) {
+  const all = objectsFromYaml(manifest(...services, edgeGateway(8080), ...objects));
+  const { upserts, diagnostics } = compile(all, { portMode: 'files' });
+  const pools = upserts.flatMap(({ unit }) => (unit.kind === 'upstream' ? [unit] : []));
+  return {
+    upserts,
+    main: pools.find(({ name }) => !isStandby(name))?.content,
+    standbys: pools.filter(({ name }) => isStandby(name)).map(({ content }) => content),
+    findings: [...diagnostics].flatMap(([key, found]) => found.map(({ code, path }) => `${key} ${code} ${path}`)),
+  };
+}
+
+describe('a standby', () => {
+  it("has the pool's settings, but not its health check, sessions and rate limit", () => {
+    const pool = {
+      standby: to('spare'),
+      timeout: '7s',
+      healthCheck: { uri: '/health' },
+      loadBalance: { policy: 'leastRequest', stickySession: { mode: 'DurationBased' } },
+      rateLimiterPolicy: 'rate',
+    };
+    const { main, standbys, findings } = compiled(
+      proxying(pool, {
+        resilience: [{ name: 'rate', kind: 'RateLimiter', limitForPeriod: 5, limitRefreshPeriod: '1s' }],
+      }),
+    );
+    const { health, sticky, rate, hasStandby, ...shared } = main ?? {};
+    expect([health, sticky, rate, hasStandby]).not.toContain(undefined);
+    expect({ standbys, findings }).toEqual({
+      standbys: [{ ...shared, title: 'proxy#standby', endpoints: 'endpoints/default/spare/80' }],
+      findings: [],
+    });
+  });
+
+  it("has the policies of the class and of its own Service, but not the main Service's, and no standby itself", () => {
+    const { standbys } = compiled(
+      web,
+      policy(ourClass, { timeout: '7s', loadBalance: { stickySession: { mode: 'DurationBased' } } }, 'class'),
+      policy(app, { standby: to('spare'), maxConcurrentRequests: 5 }),
+      policy(spare, { standby: to('app'), connectTimeout: '2s' }, 'spare'),
+    );
+    expect(standbys).toMatchObject([{ timeout: 7000, connectTimeout: 2000 }]);
+    for (const field of ['maxConcurrent', 'hasStandby', 'sticky']) expect(standbys[0]).not.toHaveProperty(field);
+  });
+
+  it.each([
+    { secured: 'app', scheme: undefined, serverName: undefined },
+    { secured: 'spare', scheme: 'https', serverName: 'spare.test' },
+  ])('only has its own BackendTLSPolicy, if $secured has one', ({ secured, scheme, serverName }) => {
+    const tls = gatewayApiObject('BackendTLSPolicy', 'tls', {
+      targetRefs: [{ group: '', kind: 'Service', name: secured }],
+      validation: { hostname: `${secured}.test`, wellKnownCACertificates: 'System' },
+    });
+    const { standbys } = compiled(edgeRoute('r'), withSpare, tls);
+    expect(standbys.map((one) => ({ scheme: one.endpointScheme, serverName: one.tls.serverName }))).toEqual([
+      { scheme, serverName },
+    ]);
+  });
+
+  it('is hidden from older proxies, which still get the main pool', () => {
+    const older = compiled(web, withSpare).upserts.map((one) => reducedUnit(one, 24).unit.content);
+    expect(JSON.stringify(older)).not.toMatch(/"(?:hasStandby|standby)"/);
+  });
+
+  it.each<[string, Mapping[], string[]]>([
+    [
+      'a class as the target',
+      [web, policy(ourClass, { standby: to('spare') })],
+      ['BackendPolicy/default/p InvalidField spec.standby'],
+    ],
+    [
+      'a Gateway as the target',
+      [edgeRoute('r'), policy(edge, { standby: to('spare') })],
+      ['BackendPolicy/default/p InvalidField spec.standby'],
+    ],
+    [
+      'a missing Service',
+      [web, policy(app, { standby: to('absent') })],
+      ['BackendPolicy/default/p ServiceNotFound spec.standby.service.name'],
+    ],
+    [
+      'another namespace',
+      [
+        web,
+        ...service('spare', 3, { namespace: 'team' }),
+        policy(app, { standby: to('spare', { namespace: 'team' }) }),
+      ],
+      ['BackendPolicy/default/p CrossNamespaceReference spec.standby.service.namespace'],
+    ],
+    ['the main Service itself', [web, policy({ kind: 'Ingress', name: 'web' }, { standby: to('app') })], []],
+    ['`unset`', [web, withSpare, policy({ kind: 'Ingress', name: 'web' }, { unset: ['standby'] }, 'off')], []],
+    [
+      "a pool's missing standby",
+      [proxying({ standby: to('absent') })],
+      ['Pipeline/default/p ServiceNotFound spec.filters[0].pools[0].standby.service.name'],
+    ],
+    [
+      "a pool's missing Service",
+      [proxying({ ...to('absent'), standby: to('spare') })],
+      ['Pipeline/default/p ServiceNotFound spec.filters[0].pools[0].service.name'],
+    ],
+  ])('is left out, and the main pool stays, with %s', (_, objects, expected) => {
+    const { main, standbys, findings } = compiled(...objects);
+    expect({ title: main?.title, hasStandby: main?.hasStandby, standbys, findings }).toEqual({
+      title: 'proxy#main',
+      standbys: [],
+      findings: expected,
+    });
+  });
+
+  it('needs servers', () => {
+    expect(compiled(proxying({ standby: {} })).findings).toEqual([
+      'Pipeline/default/p InvalidPool spec.filters[0].pools[0].standby',
+    ]);
+  });
+});
+
+describe("a route to another namespace's Service", () => {
+  const shared = [
+    edgeRoute('r', { backendRefs: [{ name: 'app', namespace: 'team', port: 80 }] }),
+    ...['app', 'spare'].flatMap((name) => service(name, 3, { namespace: 'team' })),
+    inTeam(
+      gatewayApiObject('ReferenceGrant', 'routes', {
+        from: [{ group: 'gateway.networking.k8s.io', kind: 'HTTPRoute', namespace: 'default' }],
+        to: [{ group: '', kind: 'Service', name: 'app' }],
+      }),
+    ),
+  ];
+
+  it("gets the standby that the Service's namespace has set, without a further grant", () => {
+    expect(compiled(...shared, inTeam(withSpare))).toMatchObject({
+      standbys: [{ endpoints: 'endpoints/team/spare/80' }],
+      findings: [],
+    });
+  });
+
+  it('cannot be given a standby by its own namespace', () => {
+    expect(compiled(...shared, policy({ kind: 'HTTPRoute', name: 'r' }, { standby: to('spare') }))).toMatchObject({
+      standbys: [],
+      findings: [expect.stringContaining('HTTPRoute/default/r PoolSettingIgnored')],
+    });
+  });
+});
+
+describe('`easegress diff`', () => {
+  it('reports a standby as a backend, which has lost no rate limit', async () => {
+    const site = (pool: Mapping) => [
+      ...services,
+      server('web', 80, [route('/', 'p')]),
+      proxying({ rateLimiterPolicy: 'rate', ...pool }, { resilience: [{ name: 'rate', kind: 'RateLimiter' }] }),
+    ];
+    const { out } = await diff(site({}), site({ standby: to('spare') }), ['-o', 'json']);
+    expect(out).toMatch(/other-backend[^]*spare/);
+    expect(out).not.toContain('less-protected');
+  });
+
+  it('reports a standby that opens a protected Service', async () => {
+    const inner = nginxIngress('inner', { 'whitelist-source-range': '10.0.0.0/8' }, { paths: { '/': 'spare' } });
+    const before = [...services, web, inner];
+    const after = [...before, policy(app, { standby: to('spare', { port: 'http' }) })];
+    expect((await diff(before, after, ['-o', 'json'])).out).toContain('less-protected');
+  });
+});
