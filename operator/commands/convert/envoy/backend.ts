@@ -1,10 +1,11 @@
 // A Backend of Envoy Gateway becomes a Pipeline with a Proxy. It is converted whole or not at all, because a lost TLS
 // setting would send requests unencrypted or to an unverified server.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { Field } from './field.ts';
-import type { Part, Scope, Section, Step } from './sections.ts';
+import type { Converted, Part, Scope, Section, Step } from './sections.ts';
 
 export const backendSections: readonly Section[] = [{ path: '', protects: true, convert: proxyOf }];
 
@@ -22,7 +23,7 @@ export function tlsPolicyOf(
 
 function proxyOf(spec: Field, { object, objects }: Scope): Part {
   spec.at('type').accept('Endpoints');
-  spec.at('fallback').accept(false);
+  spec.at('fallback').flag();
   const policy = tlsPolicyOf({ ...object, kind: 'Backend' }, objects);
   const validation = new Field(policy?.spec['validation']);
   const hasTls = validation.isSet || spec.at('tls').isSet;
@@ -54,6 +55,28 @@ export function withOwnHost(steps: readonly Step[]): Step[] {
     }));
     return { filter: pools.length === 0 ? filter : { ...filter, pools } };
   });
+}
+
+/**
+ * The steps of a converted Backend, with the servers of the `fallbacks` as the standby of its pool. Null if they need
+ * different protocols or TLS settings, because a pool and its standby share those.
+ */
+export function withStandby(steps: readonly Step[], fallbacks: readonly (readonly Step[])[]): Step[] | null {
+  const filters = [steps, ...fallbacks].flat().map(({ filter }) => filter);
+  const [main, ...others] = filters.flatMap((filter) => mappingsIn(filter['pools']));
+  const [mtls, ...otherTls] = filters.flatMap((filter) => filter['mtls'] ?? []);
+  const [filter] = filters;
+  const fits =
+    filters.every(({ kind }) => kind === 'Proxy') &&
+    others.every(({ protocol }) => protocol === main?.['protocol']) &&
+    otherTls.every((one) => isDeepStrictEqual(one, mtls));
+  if (filter === undefined || !fits) return null;
+  const standby = { servers: others.flatMap(({ servers }) => servers) };
+  return [{ filter: { ...filter, pools: [{ ...main, standby }], mtls } }];
+}
+
+export function isFallback({ object }: Converted): boolean {
+  return object.spec['fallback'] === true;
 }
 
 function trustOf(tls: Field, nameField: string): Mapping {

@@ -19,7 +19,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { listOf, type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { Names } from '../names.ts';
-import { withOwnHost } from './backend.ts';
+import { isFallback, withOwnHost, withStandby } from './backend.ts';
 import { gatewayChanges } from './gateway.ts';
 import { Order } from './order.ts';
 import { apiKindOf, envoyGroup, type Plan } from './plan.ts';
@@ -165,9 +165,7 @@ export class ObjectWriter {
         ...added,
         ...own.filters.filter((filter) => !added.some((one) => isDeepStrictEqual(one, filter))),
       ];
-      const backendRefs = mappingsIn(rule['backendRefs']).map((one) =>
-        this.backendRef(route, one, own.usesBackendHost),
-      );
+      const backendRefs = this.backendRefs(route, mappingsIn(rule['backendRefs']), own.usesBackendHost);
       return {
         ...rule,
         ...((filters.length > 0 || 'filters' in rule) && { filters }),
@@ -201,16 +199,46 @@ export class ObjectWriter {
     return { filters: [...kept, ...pipelines], usesBackendHost: converted.some(usesBackendHost) };
   }
 
-  private backendRef(route: RawObject, written: Mapping, ruleUsesBackendHost: boolean): Mapping {
+  /** The Backends with `fallback` become the standby of the rule's other backends. If there are no others, they stay. */
+  private backendRefs(route: RawObject, written: readonly Mapping[], usesBackendHost: boolean): Mapping[] {
+    const isStandby = (reference: Mapping): boolean => {
+      const backend = this.backendOf(route, reference);
+      return backend !== undefined && isFallback(backend);
+    };
+    const { main = [], standby = [] } = Object.groupBy(written, (one) => (isStandby(one) ? 'standby' : 'main'));
+    if (!main.some(({ weight }) => weight !== 0))
+      return written.map((one) => this.backendRef(route, one, { usesBackendHost, fallbacks: [] }));
+    const fallbacks = standby.filter(({ weight }) => weight !== 0);
+    return main.map((one) => this.backendRef(route, one, { usesBackendHost, fallbacks }));
+  }
+
+  private backendOf(route: RawObject, { group, name, namespace = route.namespace }: Mapping): Converted | undefined {
+    if (group !== envoyGroup) return undefined;
+    return this.plan.backends.find(({ object }) => object.namespace === namespace && object.name === name);
+  }
+
+  private backendRef(
+    route: RawObject,
+    written: Mapping,
+    rule: { readonly usesBackendHost: boolean; readonly fallbacks: readonly Mapping[] },
+  ): Mapping {
     const own = this.ownFilters(route, written);
     const reference: Mapping = 'filters' in written ? { ...written, filters: own.filters } : written;
     const { group, kind, name, namespace = route.namespace, port: _port, ...rest } = reference;
+    const backend = namespace === route.namespace ? this.backendOf(route, reference) : undefined;
+    const stepsOf = ({ steps }: Converted) =>
+      rule.usesBackendHost || own.usesBackendHost ? withOwnHost(steps) : steps;
+    const steps = backend && stepsOf(backend);
+    const fallbacks = rule.fallbacks.flatMap((one) => this.backendOf(route, one) ?? []);
+    // A standby has no filters of its own, and a Pipeline must not reach into another namespace.
+    const isPlain = rule.fallbacks.every(
+      (one) => listOf(one['filters']).length === 0 && (one['namespace'] ?? route.namespace) === route.namespace,
+    );
+    const withFallbacks = steps && isPlain && fallbacks.length > 0 ? withStandby(steps, fallbacks.map(stepsOf)) : null;
+    if (fallbacks.length > 0) this.plan.report('warning', route, fallbackWarning(textOf(name), withFallbacks !== null));
     if (group !== envoyGroup) return reference;
-    const backend = this.plan.backends.find(({ object }) => object.namespace === namespace && object.name === name);
-    if (backend !== undefined && namespace === route.namespace) {
-      const steps = ruleUsesBackendHost || own.usesBackendHost ? withOwnHost(backend.steps) : backend.steps;
-      return { group: ownGroup, kind: 'Pipeline', name: this.pipelineFor(backend, steps), ...rest };
-    }
+    if (backend !== undefined)
+      return { group: ownGroup, kind: 'Pipeline', name: this.pipelineFor(backend, withFallbacks ?? steps), ...rest };
     const text = `${textOf(kind)} ${textOf(name)} is not in the input or not in the route's namespace, so its requests get 500`;
     this.plan.report('error', route, text);
     return reference;
@@ -291,6 +319,12 @@ const prefixes: Readonly<Record<string, string>> = {
   EnvoyPatchPolicy: 'patch',
   BackendTrafficPolicy: 'traffic',
 };
+
+function fallbackWarning(backend: string, isConverted: boolean): string {
+  return isConverted
+    ? `the fallback of ${backend} becomes its standby, which only serves when no server of ${backend} can be reached, where Envoy begins to use it below 72% of healthy servers`
+    : `${backend} loses its fallback, which is only converted between Backends with the same protocol and TLS settings, and without filters; see \`easegress docs failover\``;
+}
 
 function sourceOf(object: RawObject): ObjectKey {
   return { ...object, name: `${prefixes[apiKindOf(object)]}-${object.name}` };

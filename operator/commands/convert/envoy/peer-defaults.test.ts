@@ -194,3 +194,58 @@ it.each([
   const { isClosed, err } = await convert(gateway('edge'), envoyPolicy('EnvoyExtensionPolicy', 'Gateway/edge', spec));
   expect({ isClosed, err }).toEqual({ isClosed: true, err: expect.stringContaining(remedy) });
 });
+
+describe('a Backend with `fallback`', () => {
+  const backend = (name: string, more: Mapping = {}) =>
+    envoyObject('Backend', name, { endpoints: [{ fqdn: { hostname: `${name}.test`, port: 80 } }], ...more });
+  const ref = (name: string, more: Mapping = {}) => ({
+    group: 'gateway.envoyproxy.io',
+    kind: 'Backend',
+    name,
+    ...more,
+  });
+  const tls = (sni: string) => ({ tls: { wellKnownCACertificates: 'System', sni } });
+
+  /** The servers of each backend of the converted rule, and of its standby. */
+  async function served(backendRefs: Mapping[], main: Mapping = {}, spare: Mapping = {}) {
+    const route = hostRoute('shop', { rules: [{ backendRefs }] });
+    const objects = [gateway('edge'), route, backend('main', main), backend('spare', { fallback: true, ...spare })];
+    const { code, out, err } = await convert(...objects);
+    const { items } = JSON.parse(out);
+    const named = (kind: string, name: string) =>
+      items.find((one: { kind: string; metadata: Mapping }) => one.kind === kind && one.metadata['name'] === name)
+        ?.spec;
+    const backends = named('HTTPRoute', 'shop').rules[0].backendRefs.map(({ name }: { name: string }) => {
+      const [pool] = named('Pipeline', name)?.filters[0].pools ?? [];
+      return { main: pool?.servers[0].url ?? name, standby: pool?.standby?.servers[0].url };
+    });
+    return { code, backends, warning: /becomes its standby|loses its fallback/.exec(err)?.[0] };
+  }
+
+  it.each([
+    [{}, 'http://spare.test:80'],
+    [tls('spare.test'), 'https://spare.test:80'],
+  ])('becomes the standby of the other Backends of its rule, with %j', async (spare, standby) => {
+    expect(await served([ref('spare'), ref('main')], {}, spare)).toEqual({
+      code: 0,
+      backends: [{ main: 'http://main.test:80', standby }],
+      warning: 'becomes its standby',
+    });
+  });
+
+  it.each<[string, Mapping[], Mapping, Mapping]>([
+    ['other TLS settings', [ref('main'), ref('spare')], tls('main.test'), tls('spare.test')],
+    ['filters', [ref('main'), ref('spare', { filters: [{ type: 'RequestHeaderModifier' }] })], {}, {}],
+    ['a Service as the main backend', [{ name: 'app', port: 80 }, ref('spare')], {}, {}],
+  ])('gets no requests with %s', async (_, backendRefs, main, spare) => {
+    expect(await served(backendRefs, main, spare)).toEqual({
+      code: 0,
+      backends: [{ main: expect.not.stringContaining('spare') }],
+      warning: 'loses its fallback',
+    });
+  });
+
+  it('stays an ordinary backend if it is alone', async () => {
+    expect(await served([ref('spare')])).toEqual({ code: 0, backends: [{ main: 'http://spare.test:80' }] });
+  });
+});
