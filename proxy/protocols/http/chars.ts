@@ -57,8 +57,12 @@ export function validToken(text: string): boolean {
   return text.length > 0;
 }
 
+/** The class `isValue` as a regular expression. It starts slower than a loop, but reads a token several times as fast. */
+const longValue = /^[\t -~\x80-\xff]*$/;
+
 /** True for text that is valid in a field value: no control characters, one byte per character. */
 export function validValue(text: string): boolean {
+  if (text.length > 32) return longValue.test(text);
   for (let i = 0, { length } = text; i < length; i++) {
     const code = charCode(text, i);
     if (code > 255 || ((classes[code] as number) & isValue) === 0) return false;

@@ -14,12 +14,12 @@ export interface Answer {
   readonly trailers: Readonly<Record<string, unknown>>;
 }
 
-export function answerOf(row: Row, port: number): Promise<Answer> {
-  return row.traffic === 'streams' || row.traffic === 'calls' ? overHttp2(row, port) : overHttp1(row, port);
+export function answerOf(row: Row, port: number, cookie?: string): Promise<Answer> {
+  return row.traffic === 'streams' || row.traffic === 'calls' ? overHttp2(row, port) : overHttp1(row, port, cookie);
 }
 
-async function overHttp1(row: Row, port: number): Promise<Answer> {
-  const headers = row.gzip === undefined ? {} : { 'accept-encoding': 'gzip' };
+async function overHttp1(row: Row, port: number, cookie?: string): Promise<Answer> {
+  const headers = { ...(row.gzip !== undefined && { 'accept-encoding': 'gzip' }), ...(cookie && { cookie }) };
   const options: RequestOptions = { port, host: '127.0.0.1', path: row.path, headers, agent: false, timeout: 10_000 };
   const { promise, resolve, reject } = Promise.withResolvers<Answer>();
   const request = row.tls === 'none' ? httpRequest(options) : httpsRequest({ ...options, rejectUnauthorized: false });

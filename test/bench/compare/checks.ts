@@ -50,8 +50,8 @@ async function checkCounts(contestants: readonly Contestant[], row: Row, dir: st
   const faults: string[] = [];
   await Promise.all(contestants.map(({ logFile }) => settled(logFile)));
   const before = await Promise.all(contestants.map(countsOf));
-  for (const { peer, port } of contestants) {
-    const answered = await exactly(count, { row, port, dir });
+  for (const { peer, port, cookie } of contestants) {
+    const answered = await exactly(count, { row, port, dir, cookie });
     if (answered !== count) faults.push(`${peer.name} answered ${answered} of ${count} with 2xx`);
   }
   await Promise.all(contestants.map(({ logFile }) => settled(logFile)));
@@ -66,8 +66,8 @@ async function checkCounts(contestants: readonly Contestant[], row: Row, dir: st
   return faults;
 }
 
-async function checkAnswer({ peer, port }: Contestant, row: Row): Promise<string[]> {
-  const answer = await answerOf(row, port);
+async function checkAnswer({ peer, port, cookie }: Contestant, row: Row): Promise<string[]> {
+  const answer = await answerOf(row, port, cookie);
   const faults: string[] = [];
   if (!answer.body.equals(bodies[row.path])) faults.push(`${peer.name} changed the body`);
   if (row.traffic === 'calls' && answer.trailers['grpc-status'] !== '0')

@@ -11,6 +11,7 @@ import { makeCertificate } from './certificates.ts';
 import { brokenPromises } from './checks.ts';
 import { startContestant, type Contestant } from './contestant.ts';
 import { load, type LoadResult } from './load.ts';
+import { startProvider } from './login.ts';
 import { bodies, startOrigin } from './origin.ts';
 import type { Peer, Task } from '../peers/peer.ts';
 import { preciseCpuMicros } from '../processes.ts';
@@ -32,13 +33,17 @@ export async function runRow(row: Row, turns: readonly (readonly Peer[])[], sett
   await using stack = new AsyncDisposableStack();
   const { dir } = settings;
   const origin = stack.use(await startOrigin(dir));
-  const task = { ...taskOf(row, dir), ...(row.name === 'file' ? { root: siteFor(row, dir) } : {}) };
+  const task = {
+    ...taskOf(row, dir),
+    ...(row.name === 'file' && { root: siteFor(row, dir) }),
+    ...(row.name === 'login' && { login: stack.use(await startProvider()) }),
+  };
   const start = { task, dir, cores: row.cores, upstreamPort: task.grpc ? origin.grpcPort : origin.port };
   const contestants: Contestant[] = [];
   for (const peer of new Set(turns.flat())) contestants.push(stack.use(await startContestant(peer, start)));
-  for (const { port } of contestants) {
+  for (const { port, cookie } of contestants) {
     await until('it responds', () =>
-      answerOf(row, port).then(
+      answerOf(row, port, cookie).then(
         ({ body }) => body.length > 100,
         () => false,
       ),
@@ -91,11 +96,11 @@ function siteFor(row: Row, dir: string): string {
 }
 
 async function ask(
-  { port, pid }: Contestant,
+  { port, pid, cookie }: Contestant,
   row: Row,
   { dir, seconds }: { dir: string; seconds: number },
 ): Promise<Round> {
   const before = preciseCpuMicros(pid);
-  const result = await load({ row, port, dir }, seconds);
+  const result = await load({ row, port, dir, cookie }, seconds);
   return { load: result, cpuPerRequest: (preciseCpuMicros(pid) - before) / result.requests };
 }

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
 import { startPinned } from '../processes.ts';
 import type { Peer, Task } from '../peers/peer.ts';
+import { logIn } from './login.ts';
 
 export interface Contestant extends AsyncDisposable {
   readonly peer: Peer;
@@ -12,6 +13,8 @@ export interface Contestant extends AsyncDisposable {
   readonly port: number;
   readonly adminPort: number;
   readonly logFile: string;
+  /** The session, if the task has a login. */
+  readonly cookie: string | undefined;
 }
 
 export interface StartOptions {
@@ -31,7 +34,9 @@ export async function startContestant(peer: Peer, options: StartOptions): Promis
   const adminPort = await reservePort();
   const logFile = path.join(dir, 'access.log');
   const command = peer.prepare({ task, dir, port, upstreamPort, logFile, adminPort });
-  const running = await startPinned(command, cores, port, path.join(dir, 'stderr'));
-  const { pid } = running;
-  return { peer, pid, port, adminPort, logFile, [Symbol.asyncDispose]: () => running[Symbol.asyncDispose]() };
+  await using stack = new AsyncDisposableStack();
+  const { pid } = stack.use(await startPinned(command, cores, port, path.join(dir, 'stderr')));
+  const cookie = task.login && (await logIn(task.login, port));
+  const running = stack.move();
+  return { peer, pid, port, adminPort, logFile, cookie, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }

@@ -27,6 +27,7 @@ export interface Target {
   readonly dir: string;
   /** Each request of wrk names one of these hosts. */
   readonly hosts?: readonly string[];
+  readonly cookie?: string | undefined;
 }
 
 /** The cipher suite that clients offer to every gateway. */
@@ -63,13 +64,13 @@ export async function exactly(count: number, target: Target): Promise<number> {
   return result.requests - result.unexpected - result.socketErrors;
 }
 
-async function wrk({ row, port, dir, hosts }: Target, seconds: number): Promise<LoadResult> {
+async function wrk({ row, port, dir, hosts, cookie }: Target, seconds: number): Promise<LoadResult> {
   const args = ['-t', '1', '-c', String(row.connections), '-d', `${seconds}s`, '--timeout', '20s', '--latency'];
   if (hosts !== undefined) args.push('-s', hostScript(dir, hosts, row.path));
   if (row.path === annotatedPath) args.push('-H', 'Origin: https://shop.example');
   if (row.traffic === 'resumptions') args.push('-H', 'Connection: close');
   if (row.gzip !== undefined) args.push('-H', 'Accept-Encoding: gzip');
-  return parseWrk(await runGenerator(['wrk', ...args, ...browserFlags(row), url(row, port)], dir));
+  return parseWrk(await runGenerator(['wrk', ...args, ...headerFlags(row, cookie), url(row, port)], dir));
 }
 
 export function parseWrk(text: string): LoadResult {
@@ -91,10 +92,10 @@ function toMs(text: string | undefined): number {
   return text.endsWith('ms') ? value : value * 1000;
 }
 
-async function h2load({ row, port, dir }: Target, args: readonly string[]): Promise<LoadResult> {
+async function h2load({ row, port, dir, cookie }: Target, args: readonly string[]): Promise<LoadResult> {
   const version = row.traffic === 'streams' || row.traffic === 'calls' ? [] : ['--h1'];
   const text = await runGenerator(
-    ['h2load', '-t', '1', ...version, ...call(row, dir), ...browserFlags(row), ...args, url(row, port)],
+    ['h2load', '-t', '1', ...version, ...call(row, dir), ...headerFlags(row, cookie), ...args, url(row, port)],
     dir,
   );
   const result = parseH2load(text);
@@ -183,7 +184,8 @@ export const browserHeaders = [
   `Cookie: session=${'c'.repeat(400)}`,
 ];
 
-function browserFlags(row: Row): string[] {
+function headerFlags(row: Row, cookie: string | undefined): string[] {
+  if (cookie !== undefined) return ['-H', `Cookie: ${cookie}`];
   return row.path === browserPath ? browserHeaders.flatMap((header) => ['-H', header]) : [];
 }
 

@@ -9,6 +9,7 @@ import { haproxy } from '../peers/haproxy.ts';
 import { httpProxy } from '../peers/http-proxy.ts';
 import { nginx, workerdBehindNginx } from '../peers/nginx.ts';
 import { nodeFloor } from '../peers/node-floor.ts';
+import { oauth2Proxy } from '../peers/oauth2-proxy.ts';
 import { annotatedPath, browserPath, functionPath, type Peer } from '../peers/peer.ts';
 import { traefik } from '../peers/traefik.ts';
 import { withBuilders, withSteps } from '../peers/workflows.ts';
@@ -139,6 +140,7 @@ export const rows: readonly Row[] = [
     title: 'Ingress with ten nginx annotations',
     path: annotatedPath,
   },
+  { ...plain, name: 'login', title: 'a request with a session of OpenID Connect', peer: oauth2Proxy, target: 0.5 },
   {
     ...plain,
     name: 'function',

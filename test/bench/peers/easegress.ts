@@ -10,6 +10,7 @@ import {
   functionCode,
   functionPath,
   installed,
+  redirectUri,
   secondHost,
   tenAnnotations,
   type Peer,
@@ -102,11 +103,19 @@ kind: Pipeline
 metadata: { name: origin }
 spec:
   filters:
-  - name: proxy
+${loginFilter(task)}  - name: proxy
     kind: Proxy${task.gzip === undefined ? '' : `\n    compression: { levels: { gzip: ${task.gzip} } }`}
 ${task.large ? '    serverMaxBodySize: -1\n' : ''}    pools:
     - servers: [{ url: "${task.grpc ? 'h2c' : 'http'}://127.0.0.1:${upstreamPort}" }]
 ${task.cached === true ? '      memoryCache: { expiration: 1h }\n' : ''}`;
+}
+
+function loginFilter({ login }: Task): string {
+  if (login === undefined) return '';
+  const { client_id: clientId, client_secret: clientSecret } = login.shop;
+  const discovery = `${login.issuer}/.well-known/openid-configuration`;
+  const fields = { clientId, clientSecret, discovery, redirectURI: redirectUri };
+  return `  - ${JSON.stringify({ name: 'login', kind: 'OIDCAdaptor', ...fields })}\n`;
 }
 
 function fileServer(root: string): string {

@@ -2,6 +2,7 @@
 
 import { homedir } from 'node:os';
 import path from 'node:path';
+import type { LoginServer } from '#test/support/servers/login-server.ts';
 
 /** What to serve. All gateways get the same task, with one worker and a log line for every request. */
 export interface Task {
@@ -21,6 +22,8 @@ export interface Task {
   readonly root?: string;
   /** Requests for `secondHost` go to this port, and wait for up to 60 s. */
   readonly secondPort?: number;
+  /** Requests need a session from this provider. The origin gets the access token and the ID token. */
+  readonly login?: LoginServer;
 }
 
 /** Paths of PEM files. */
@@ -32,6 +35,8 @@ export interface CertificateFiles {
 }
 
 export const plainTask: Task = { path: '/', certificate: null, grpc: false, large: false };
+
+export const redirectUri = 'https://shop.test/oauth2/callback';
 
 export const secondHost = 'second.test';
 

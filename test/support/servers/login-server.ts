@@ -17,7 +17,7 @@ const shop = {
   client_id: 'shop',
   client_secret: 'the secret of shop',
   grant_types: ['authorization_code', 'refresh_token'],
-  redirect_uris: ['https://shop.test/callback', 'https://shop.test/other'],
+  redirect_uris: ['https://shop.test/callback', 'https://shop.test/other', 'https://shop.test/oauth2/callback'],
 };
 
 /** The part of Koa's context that tests use. */
