@@ -163,7 +163,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   metrics.gauge(
     {
       name: 'easegress_proxy_memory_needed_bytes',
-      help: 'Estimate of the memory that the threads and routes need under load, without connections and the cache.',
+      help: 'Estimate of the memory that threads, routes and their tables need under load, without connections and the cache.',
     },
     () => serving.memoryNeed.bytes,
   );

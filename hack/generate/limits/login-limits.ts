@@ -4,7 +4,7 @@ import { refreshLeaseBytes } from '#operator/fleet/replicas/refresh-leases.ts';
 import { fleetLeaseMs, leaderReplyMs } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { maxCheckEdits } from '#proxy/filters/forward-auth/check-response.ts';
 import { maxForwardedBody } from '#proxy/filters/forward-auth/schema.ts';
-import { verdictBytes } from '#proxy/filters/forward-auth/verdict-cache.ts';
+import { verdictBytes } from '#proxy/filters/forward-auth/verdict-memory.ts';
 import { refreshTableEntries, refreshTableWords } from '#proxy/filters/oidc-adaptor/refresh-table.ts';
 import { maxSealedLength } from '#proxy/filters/oidc-adaptor/cookie-format.ts';
 import { refreshableMs } from '#proxy/filters/oidc-adaptor/lifetime.ts';

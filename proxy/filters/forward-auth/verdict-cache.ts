@@ -16,6 +16,7 @@ import { compileText } from '#proxy/toolkit/variables/text.ts';
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import type { ForwardAuthSpec } from './schema.ts';
+import { verdictBytes, verdictCacheKey } from './verdict-memory.ts';
 
 interface Entry {
   readonly head: ResponseHead;
@@ -23,9 +24,6 @@ interface Entry {
   /** Digest of the request headers that `Vary` names. */
   readonly variant: string;
 }
-
-/** Separate, so that a flood of wrong credentials cannot evict sessions. */
-export const verdictBytes = { admissions: 16 * 1024 * 1024, refusals: 2 * 1024 * 1024 };
 
 const admissions = new RecentTexts<Entry>(verdictBytes.admissions);
 const refusals = new RecentTexts<Entry>(verdictBytes.refusals);
@@ -37,11 +35,15 @@ export class VerdictCache {
   private readonly durations: ReadonlyMap<string, number>;
   private readonly clock: Pick<FilterScope, 'now'>;
 
-  constructor({ key, durations }: NonNullable<ForwardAuthSpec['cache']>, clock: Pick<FilterScope, 'now'>) {
+  constructor(
+    { key, durations }: NonNullable<ForwardAuthSpec['cache']>,
+    scope: Pick<FilterScope, 'now' | 'sharedByAll'>,
+  ) {
     this.session = compileText(key);
     this.namesCookie = /\$\{?cookie_/i.test(key);
     this.durations = new Map(Object.entries(durations).map(([status, time]) => [status, durationMs(time)]));
-    this.clock = clock;
+    this.clock = scope;
+    scope.sharedByAll(verdictCacheKey, 1);
   }
 
   /** Null if the key is empty: all clients that lack its header or cookie would share one verdict. */

@@ -55,3 +55,15 @@ it('counts a replaced unit once, and a removed unit no longer', () => {
   for (const routes of [1024, 2048, 1024]) setRoutes(routes);
   expect(need.bytes / mebibyte).toBe(60 + 8 + 70 + 18);
 });
+
+it('keeps the values for production below the alerts, with all tables in use', () => {
+  const { need, warnings, setRoutes } = proxyWith(2, 1024);
+  const cacheMiB = 1024 / 8;
+  const arena = { openedTableBytes: 38 * mebibyte, isLeased: () => true };
+  need.optional = { arena, cache: { copyBytes: (cacheMiB / 16) * mebibyte } };
+  setRoutes(5000);
+  expect(warnings).toEqual([]);
+  setRoutes(4000);
+  const [connectionsMiB, statisticsMiB] = [(2500 * 50) / 1024, 1024 / 32];
+  expect(need.bytes / mebibyte + connectionsMiB + statisticsMiB + 1.04 * cacheMiB).toBeLessThan(0.75 * 1024);
+});

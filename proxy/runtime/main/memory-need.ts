@@ -4,7 +4,10 @@
 
 import type { UnitChange } from '#proxy/common/contract/messages.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { verdictBytes, verdictCacheKey } from '#proxy/filters/forward-auth/verdict-memory.ts';
+import type { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
+import type { CacheManager } from '#proxy/toolkit/cache/store/manager.ts';
 import type { PackedUnits } from './packed-units.ts';
 
 const kibibyte = 1024;
@@ -20,12 +23,19 @@ const unitsPerRoute = 7;
 /** The warning is repeated when the estimate has grown by this factor. */
 const repeatFactor = 1.1;
 
+/** The memory that only some configurations use. */
+export interface OptionalMemory {
+  readonly arena: Pick<SharedArena, 'openedTableBytes' | 'isLeased'>;
+  readonly cache: Pick<CacheManager, 'copyBytes'>;
+}
+
 export class MemoryNeed {
-  /** The estimate for the latest change, without connections, statistics and the cache. */
-  bytes: number;
+  /** Null until the data threads have started. */
+  optional: OptionalMemory | null = null;
   private readonly threads: number;
   private readonly readMemory: () => { readonly limit: number };
   private readonly log: Log;
+  private units = 0;
   private warnedAtBytes = 0;
 
   /** `readMemory` returns the container's current limit in bytes; Infinity = none. */
@@ -33,29 +43,46 @@ export class MemoryNeed {
     this.threads = threads;
     this.readMemory = readMemory;
     this.log = log;
-    this.bytes = neededBytes(0, threads);
+  }
+
+  /** The estimate for the latest change, without connections, statistics and the cache's store. */
+  get bytes(): number {
+    const { units, threads, optional } = this;
+    return routeBytes(units, threads) + (optional === null ? 0 : optionalBytes(optional, threads));
   }
 
   /** Call before the data threads build the change. */
   expect({ upserts, removes }: UnitChange, running: Pick<PackedUnits, 'size' | 'has'>): void {
     const added = upserts.filter(({ name }) => !running.has(name)).length;
-    const units = running.size + added - removes.filter((name) => running.has(name)).length;
-    const { threads } = this;
+    this.units = running.size + added - removes.filter((name) => running.has(name)).length;
+    this.warnNearLimit();
+  }
+
+  /** Call again after the change, because only the built filters show which optional memory they use. */
+  warnNearLimit(): void {
+    const { units, threads, bytes } = this;
     const { limit } = this.readMemory();
-    this.bytes = neededBytes(units, threads);
-    if (this.bytes <= limit * shortMemoryShare || this.bytes < this.warnedAtBytes * repeatFactor) return;
-    this.warnedAtBytes = this.bytes;
-    const inMebibytes = (bytes: number): number => Math.ceil(bytes / mebibyte);
-    const raise = `raise the memory limit above ${inMebibytes(this.bytes / shortMemoryShare)} MiB`;
+    if (bytes <= limit * shortMemoryShare || bytes < this.warnedAtBytes * repeatFactor) return;
+    this.warnedAtBytes = bytes;
+    const raise = `raise the memory limit above ${inMebibytes(bytes / shortMemoryShare)} MiB`;
     const remedy = `${raise}${threads > 1 ? ', or lower --threads' : ''}; \`easegress docs sizing\` has the formula`;
     this.log.warn(
-      { units, threads, neededMiB: inMebibytes(this.bytes), limitMiB: inMebibytes(limit), remedy },
+      { units, threads, neededMiB: inMebibytes(bytes), limitMiB: inMebibytes(limit), remedy },
       'routes and threads may outgrow the memory limit under load',
     );
   }
 }
 
-function neededBytes(units: number, threads: number): number {
+function routeBytes(units: number, threads: number): number {
   const bytesOf = ({ base, perRoute }: typeof mainThread): number => base + (units / unitsPerRoute) * perRoute;
   return Math.round(bytesOf(mainThread) + (threads === 0 ? bytesOf(servingMainThread) : threads * bytesOf(dataThread)));
+}
+
+function optionalBytes({ arena, cache }: OptionalMemory, threads: number): number {
+  const verdicts = arena.isLeased(verdictCacheKey, 1) ? verdictBytes.admissions + verdictBytes.refusals : 0;
+  return arena.openedTableBytes + Math.max(1, threads) * (cache.copyBytes + verdicts);
+}
+
+function inMebibytes(bytes: number): number {
+  return Math.ceil(bytes / mebibyte);
 }

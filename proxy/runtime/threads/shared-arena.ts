@@ -18,7 +18,7 @@ import { Throttle } from '#proxy/common/primitives/throttle.ts';
 const mainThread = 256;
 /** No block below `firstFree` is free. `unshared` has a word for each thread: its leases that found no room. */
 const head = { lock: 0, blocks: 1, usedBlocks: 2, firstFree: 3, nextPermanent: 4, unshared: 5, size: 272 } as const;
-/** `holders` has a bit for each thread. */
+/** `holders` has a bit for each thread. A permanent entry keeps the bits of all threads that have opened it. */
 const header = { hash: 0, next: 2, bucket: 3, blocks: 4, holders: 5 } as const;
 const blockWords = 16;
 const buckets = 16_384;
@@ -72,6 +72,7 @@ export class SharedArena {
       const entry = this.find(digest) || this.create(digest, slots, lease === undefined);
       if (entry === 0) return null;
       const words = this.words.subarray(entry + blockWords, entry + blockWords + slots);
+      Atomics.or(this.words, entry + header.holders + (this.thread >> 5), 1 << (this.thread & 31));
       return this.isPermanent(entry) ? { words } : this.hold(entry, words, lease);
     });
     if (shared === null) this.reportFull(key, lease);
@@ -81,6 +82,26 @@ export class SharedArena {
   /** The share of the blocks that is in use. */
   get fill(): number {
     return this.at(head.usedBlocks) / this.marks.length;
+  }
+
+  /** The size of the permanent entries that a data thread has opened. Their pages become resident as keys arrive. */
+  get openedTableBytes(): number {
+    let opened = 0;
+    for (let entry = firstBlock + this.marks.length * blockWords; entry < this.at(head.nextPermanent);) {
+      const words = this.at(entry + header.blocks) * blockWords;
+      const dataThreads = this.words.subarray(entry + header.holders, entry + header.holders + mainThread / 32);
+      if (dataThreads.some((bits) => bits !== 0)) opened += words;
+      // Zero if another thread is just creating the entry.
+      if (words === 0) break;
+      entry += words;
+    }
+    return opened * Int32Array.BYTES_PER_ELEMENT;
+  }
+
+  /** Whether any thread has a lease on these counters. */
+  isLeased(key: string, slots: number): boolean {
+    const digest = sha256(`${slots} ${key}`);
+    return withLock(this.words, head.lock, () => this.find(digest) !== 0);
   }
 
   /** The leases that found no room, in the thread that has the most. */
@@ -165,7 +186,6 @@ export class SharedArena {
   private hold(entry: number, words: Int32Array, lease: CounterLease | undefined): Counters {
     const hold = getOrInsert(this.holds, entry, () => ({ counters: { words }, leases: 0 }));
     if (lease?.onEnd(entry, () => this.release(entry, hold)) !== false) hold.leases++;
-    Atomics.or(this.words, entry + header.holders + (this.thread >> 5), 1 << (this.thread & 31));
     return hold.counters;
   }
 

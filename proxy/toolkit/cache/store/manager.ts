@@ -38,6 +38,11 @@ export class CacheManager {
     return this.ring.active * this.memory.segmentBytes;
   }
 
+  /** The most that one data thread needs for its copies of responses. Zero until a response is stored. */
+  get copyBytes(): number {
+    return this.ring.wasWritten ? this.memory.segmentBytes : 0;
+  }
+
   get isShrunk(): boolean {
     return this.ring.active < segmentCount;
   }
