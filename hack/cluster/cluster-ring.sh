@@ -32,6 +32,7 @@ fi
   case "$ring $*" in 'cluster ' | cluster*knative*) hack/cluster/knative-suite.sh ;; esac
   case "$ring $*" in 'cluster ' | cluster*gateway-api* | cluster*mesh*) hack/cluster/gateway-suite.sh ;; esac
   case "$ring $*" in 'cluster ' | cluster*own-code*) hack/install/test-servers/postgres.sh ;; esac
+  case "$ring $*" in 'cluster ' | cluster*one-login*) for name in keycloak chromium; do hack/install/test-servers/$name.sh; done ;; esac
   case $ring in
     nodes)
       hack/cluster/neighbour.sh network-policies

@@ -99,8 +99,8 @@ beforeAll(async () => {
 }, 900_000);
 afterAll(() => run.disposeAsync());
 
-async function logIn(path: string, username: string): Promise<Page> {
-  const page = await browser.newPage();
+async function logIn(path: string, username: string, tab?: Page): Promise<Page> {
+  const page = tab ?? (await browser.newPage());
   await page.goto(`${site}${path}`);
   await page.fill('#username', username);
   await page.fill('#password', 'password');
@@ -125,6 +125,22 @@ it('OIDCAdaptor returns to the page, keeps users apart, renews tokens and logs o
   expect(later.headers['x-access-token']).not.toBe(first.headers['x-access-token']);
   await ada.goto(`${site}/oidc/logout`);
   await ada.waitForSelector('#username');
+});
+
+it('OIDCAdaptor returns 20 restored tabs to their own pages', { repeats: 4 }, async () => {
+  await using context = await browser.newContext();
+  const first = await logIn('/oidc/', 'ada', await context.newPage());
+  // As after a night: the gateway's session has ended, and Keycloak's has not.
+  await context.clearCookies({ domain: 'localhost' });
+  const urls = Array.from({ length: 20 }, (_, tab) => `/tab-${tab}?query=${'q'.repeat(tab * 10)}`);
+  const tabs = [first, ...(await Promise.all(urls.slice(1).map(() => context.newPage())))];
+  const shown = await Promise.all(
+    tabs.map(async (tab, index) => {
+      const response = await tab.goto(`${site}/oidc${urls[index]}`, { timeout: 120_000 });
+      return { status: response?.status(), url: tab.url() };
+    }),
+  );
+  expect(shown).toEqual(urls.map((url) => ({ status: 200, url: `${site}/oidc${url}` })));
 });
 
 it('ForwardAuth returns to the page, passes renewed cookies on, and logs out', async () => {

@@ -25,24 +25,29 @@ export async function token(keycloak: string, realm: string, fields: Record<stri
   return JSON.parse(await response.text()).access_token;
 }
 
-export async function administer(keycloak: string, path: string, body: object): Promise<void> {
+/** Calls the admin API, and returns the body of its response. */
+export async function administer(keycloak: string, path: string, request: object | 'GET' | 'DELETE'): Promise<string> {
   const bearer = await token(keycloak, 'master', { client_id: 'admin-cli', username: 'admin', password: 'admin' });
   const headers = { authorization: `Bearer ${bearer}`, 'content-type': 'application/json' };
-  const response = await fetch(`${keycloak}/admin/realms${path}`, {
-    method: 'POST',
-    headers,
-    body: JSON.stringify(body),
-  });
+  const call = typeof request === 'string' ? { method: request } : { method: 'POST', body: JSON.stringify(request) };
+  const response = await fetch(`${keycloak}/admin/realms${path}`, { ...call, headers });
   if (!response.ok) throw new Error(await response.text());
+  return response.text();
 }
 
-export async function startKeycloak(run: AsyncDisposableStack, port: number, dir: string): Promise<void> {
+export async function startKeycloak(
+  run: AsyncDisposableStack,
+  port: number,
+  dir: string,
+  { host = '127.0.0.1', more = [] }: { host?: string; more?: readonly string[] } = {},
+): Promise<void> {
   const flags = [
     'start',
     '--optimized',
     '--cache=local',
     '--http-enabled=true',
-    '--http-host=127.0.0.1',
+    `--http-host=${host}`,
+    ...more,
     `--http-port=${port}`,
   ];
   const admin = ['--hostname-strict=false', '--bootstrap-admin-username=admin', '--bootstrap-admin-password=admin'];
@@ -54,8 +59,5 @@ export async function startKeycloak(run: AsyncDisposableStack, port: number, dir
   ];
   // The script starts Java as a child, which must end with it.
   const contained = ['--map-root-user', '--pid', '--fork', '--kill-child', 'env', ...command];
-  await startUntil(
-    run.use(new Program('keycloak', 'unshare', contained, dir)),
-    `http://127.0.0.1:${port}/realms/master`,
-  );
+  await startUntil(run.use(new Program('keycloak', 'unshare', contained, dir)), `http://${host}:${port}/realms/master`);
 }
