@@ -9,7 +9,7 @@
 // @ts-check
 
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -18,6 +18,8 @@ const self = fileURLToPath(import.meta.url);
 const root = path.join(self, '..', '..', '..');
 /** Tells the child which descriptor closes when the launcher ends. */
 const lifelineVariable = 'EASEGRESS_LAUNCHER_FD';
+/** Names the replaced Node if that could open ports below 1024, for the message about a port that is not permitted. */
+const privilegedNodeVariable = 'EASEGRESS_PRIVILEGED_NODE';
 /** @type {NodeJS.Signals[]} */
 const signals = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'];
 
@@ -72,7 +74,11 @@ async function download(step) {
 function runWith(node) {
   const child = spawn(node, [...process.execArgv, self, ...process.argv.slice(2)], {
     stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
-    env: { ...process.env, [lifelineVariable]: '3' },
+    env: {
+      ...process.env,
+      [lifelineVariable]: '3',
+      ...(opensLowPorts() && { [privilegedNodeVariable]: process.execPath }),
+    },
   });
   for (const signal of signals) process.on(signal, () => child.kill(signal));
   child.on('error', (error) => {
@@ -85,6 +91,14 @@ function runWith(node) {
     if (signal !== 'SIGUSR1') process.removeAllListeners(signal).kill(process.pid, signal);
     return process.exit(128 + constants.signals[signal]);
   });
+}
+
+/** Whether this process has CAP_NET_BIND_SERVICE. A child loses that capability if `setcap` gave it to this program. */
+function opensLowPorts() {
+  const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
+  const capabilities = /^CapEff:\s*\w*(\w{4})$/m.exec(status)?.[1] ?? '0';
+  const netBindService = 1 << 10;
+  return (Number.parseInt(capabilities, 16) & netBindService) !== 0;
 }
 
 /** The launcher cannot pass on SIGKILL, so its child notices that the pipe between them has closed. */

@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { folderWith } from '#test/support/fixtures/folder.ts';
 
 const root = path.join(import.meta.dirname, '../..');
-const fetchedNode = '#!/bin/sh\necho fetched\n';
+const fetchedNode = '#!/bin/sh\necho fetched\n[ "$2" != env ] || env\n';
 
 /** Returns a function that runs a command in a copy of the launcher. `own` and `pinned` are versions of Node. */
 function imitateMac(own: string, pinned: string, env = {}) {
@@ -59,6 +59,20 @@ it.each([
   const { stdout, stderr } = imitateMac(own, pinned, env)(process.execPath, 'hack/launcher/easegress.js');
   expect([stdout.trim(), stderr === '']).toEqual([expected, expected === 'own']);
 });
+
+// Only root has the capability without `setcap`, and can drop it for a child.
+it.skipIf(process.platform !== 'linux' || process.getuid?.() !== 0)(
+  'tells the fetched Node which Node could open low ports',
+  () => {
+    const run = imitateMac('26.9.0', '26.15.0');
+    const command = [process.execPath, 'hack/launcher/easegress.js', 'env'];
+    const named = (...flags: string[]) => /PRIVILEGED_NODE=(.*)/.exec(run('setpriv', ...flags, ...command).stdout)?.[1];
+    expect({ with: named(), without: named('--bounding-set=-net_bind_service') }).toEqual({
+      with: process.execPath,
+      without: undefined,
+    });
+  },
+);
 
 it('keeps a crashable Node if the download fails, and does not try again with the next command', () => {
   const run = imitateMac('26.9.0', '26.15.0', { ARCHIVE: 'missing' });

@@ -18,7 +18,7 @@ export function bindRejection(unit: Unit<'listener'>, address: BindAddress, erro
       return rejectionOf(
         unit,
         'PortNotPermitted',
-        `this process is not permitted to listen on ${where}; use a port above 1023, or allow it with \`sysctl net.ipv4.ip_unprivileged_port_start=${address.port}\``,
+        `this process is not permitted to listen on ${where}; ${lowPortRemedy(address.port)}`,
       );
     case 'EADDRNOTAVAIL':
       return rejectionOf(unit, 'PortNotPermitted', `${address.host} is not an address of this machine`);
@@ -27,6 +27,14 @@ export function bindRejection(unit: Unit<'listener'>, address: BindAddress, erro
       return rejectionOf(unit, 'BuildFailed', `cannot listen on ${where}: ${reason}`);
     }
   }
+}
+
+function lowPortRemedy(port: number): string {
+  // The launcher (hack/launcher/easegress.js) sets the variable.
+  const replaced = process.env['EASEGRESS_PRIVILEGED_NODE'];
+  return replaced === undefined
+    ? `use a port above 1023, or allow it with \`sysctl net.ipv4.ip_unprivileged_port_start=${port}\``
+    : `${replaced} is permitted, but is too old or unsafe, so the command runs on a downloaded Node; update your Node, or run \`sudo setcap cap_net_bind_service=+ep ${process.execPath}\`, and start again`;
 }
 
 export function inUse(unit: Unit<'listener'>, { host, port }: BindAddress): Rejection {
