@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { buildPipeline, pipelineText, scriptedFilter, TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { type Background, BackgroundFetch } from './background.ts';
 import type { FilterDefinition } from './filter.ts';
@@ -23,6 +24,7 @@ class Fetching {
     const script = scriptedFilter({});
     const definition: FilterDefinition = {
       ...script,
+      schema: { ...script.schema, spec: z.looseObject({}) },
       create: (spec, scope) => {
         this.latest = scope.background(`https://keys.test/${String(spec['version'])}`, fetch, refreshMs);
         return { handle: () => '' };
@@ -32,7 +34,10 @@ class Fetching {
     this.deps.warn = (fields, message) => this.warnings.push(`${message}: ${String(fields['reason'])}`);
   }
 
-  build(version: number, filters = [{ name: 'a', spec: { version } }]): void {
+  build(
+    version: number,
+    filters: { name: string; spec: Record<string, number> }[] = [{ name: 'a', spec: { version } }],
+  ): void {
     this.deps.previous = this.pipeline;
     const former = this.pipeline;
     this.pipeline = buildPipeline(pipelineText({ filters }), this.deps);
@@ -107,6 +112,18 @@ describe('a value that a filter fetches in the background', () => {
     expect(fetching.latest?.value).toBe(null);
     expect(fetching.calls.map(({ signal }) => signal.aborted)).toEqual([false, true, false]);
     expect(fetching.deps.clock.pending).toBe(1);
+  });
+
+  it('is refreshed by its age, however often the filter is built', async () => {
+    const fetching = new Fetching(60_000);
+    fetching.build(1);
+    await fetching.answer('first');
+    const fetches = [1, 2, 3].map((edit) => {
+      fetching.build(1, [{ name: 'a', spec: { version: 1, edit } }]);
+      fetching.deps.clock.advance(25_000);
+      return fetching.calls.length;
+    });
+    expect({ fetches, value: fetching.latest?.value }).toEqual({ fetches: [1, 1, 2], value: 'first' });
   });
 
   it('is refreshed when the filter needs it, but not repeatedly', async () => {

@@ -31,22 +31,23 @@ export interface BackgroundOptions<T> {
   readonly advice?: string;
   /** 0 = fetch only once. */
   readonly refreshMs: number;
-  /** The value from the filter's previous build. */
-  readonly value: T | null;
+  /** The same fetch in the filter's previous build. */
+  readonly former: Pick<BackgroundFetch<T>, 'value' | 'fetchedAt'> | undefined;
 }
 
 const maxFetchMs = 10_000;
 const firstBackOffMs = 1000;
 const maxBackOffMs = 60_000;
-const shortestPauseMs = 5000;
+export const shortestPauseMs = 5000;
 
 export class BackgroundFetch<T> implements Background<T>, Disposable {
   /** How many fetches run in this thread. `easegress test` waits for them. */
   static pending = 0;
   value: T | null;
+  fetchedAt: number;
   lastError: unknown = null;
   private readonly deps: BackgroundDeps;
-  private readonly options: BackgroundOptions<T>;
+  private readonly options: Omit<BackgroundOptions<T>, 'former'>;
   private running: AbortController | null = null;
   private run: Promise<void> = Promise.resolve();
   private startedAt = Number.NEGATIVE_INFINITY;
@@ -55,10 +56,11 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   private failures = 0;
   private readonly warning: RareWarning;
 
-  constructor(options: BackgroundOptions<T>, deps: BackgroundDeps) {
+  constructor({ former, ...options }: BackgroundOptions<T>, deps: BackgroundDeps) {
     this.options = options;
     this.deps = deps;
-    this.value = options.value;
+    this.value = former?.value ?? null;
+    this.fetchedAt = former?.fetchedAt ?? 0;
     this.warning = new RareWarning(options.fields, deps.warn);
     if (this.value === null) this.start();
     else this.settled();
@@ -100,6 +102,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
     );
     try {
       this.value = await Promise.race([this.options.fetch(signal), aborted]);
+      this.fetchedAt = this.deps.now();
       this.running = null;
       this.settled();
     } catch (error) {
@@ -111,7 +114,9 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   private settled(): void {
     const { refreshMs } = this.options;
     this.failures = 0;
-    this.again(refreshMs);
+    // The age of the value counts, or a filter that is built every few minutes would never fetch again.
+    if (refreshMs === 0) this.again(0);
+    else this.again(Math.max(1, refreshMs - (this.deps.now() - this.fetchedAt)));
   }
 
   private failed(error: unknown): void {

@@ -174,11 +174,11 @@ export class BuiltScope implements FilterScope {
   background<T>(key: string, fetch: (signal: AbortSignal) => Promise<T>, refreshMs = 0): Background<T> {
     const fields = { pipeline: this.pipeline, filter: this.name, what: withoutSecrets(key) };
     // The same key always has the same type of value.
-    const value = (this.former?.get(key)?.value ?? null) as T | null;
+    const former = this.former?.get(key) as BackgroundFetch<T> | undefined;
     const { now, random, startTimer: timer, warn } = this;
     const url = /^https?:/.test(key) ? URL.parse(key) : null;
     const advice = url === null ? '' : this.outbound.adviceFor(url);
-    const made = new BackgroundFetch<T>({ fields, advice, fetch, refreshMs, value }, { now, random, timer, warn });
+    const made = new BackgroundFetch<T>({ fields, advice, fetch, refreshMs, former }, { now, random, timer, warn });
     // A filter that downloads its code once reports a failure itself.
     if (url !== null && refreshMs > 0) this.trackCalls().watch(key, made);
     this.backgrounds ??= new Map();
