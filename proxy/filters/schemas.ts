@@ -87,6 +87,8 @@ export { isBuiltIn, literal, variablesIn } from '#proxy/toolkit/variables/text.t
 // The schema of steps, and what compile needs to check their templates.
 export { stepFields, stepSchema } from '#proxy/toolkit/steps/schema.ts';
 export { escapeComponent, RequestTemplate, StepFieldError } from '#proxy/toolkit/steps/request-template.ts';
+export { keyedHeadersOf } from '#proxy/toolkit/steps/cache-key.ts';
+export { treeOf } from '#proxy/toolkit/template/http/template-schema.ts';
 export { TemplateError } from '#proxy/toolkit/template/errors.ts';
 export { mistakesIn } from '#proxy/toolkit/template/http/template-mistakes.ts';
 export { functionOf } from '#proxy/toolkit/template/strict.ts';

@@ -4,6 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { changingKeys } from './changing-keys.ts';
 import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
 import type { FlowContent } from './flow.ts';
 import { forgeableHeaders } from './forgeable-headers.ts';
@@ -43,7 +44,12 @@ export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object
     return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
   });
   const forgeable = stage === 'after' ? [] : forgeableHeaders({ flow, names, filters }, { object, path });
-  return [...ofFilters, ...lateFailures(flow, filters, { object, path }), ...forgeable];
+  return [
+    ...ofFilters,
+    ...lateFailures(flow, filters, { object, path }),
+    ...forgeable,
+    ...changingKeys(flow, names, filters, { object, path }),
+  ];
 }
 
 function unknownNamespaces(

@@ -177,3 +177,39 @@ describe('a group that a route lacks', () => {
     ]);
   });
 });
+
+describe('a cache whose key changes with each request', () => {
+  const memoryCache = { expiration: '10s', codes: [200], methods: ['GET'] };
+  const cached = { name: 'cached', kind: 'Proxy', pools: [{ servers: [{ url: 'http://b.test' }], memoryCache }] };
+  const login = step('/token', { namespace: 'login' });
+  const call = (request: Fields, filter = 'cached'): Fields => step('/', { filter }, request);
+  const withToken = { headers: { Authorization: 'Bearer {{ .responses.login.JSONBody.access_token }}' } };
+  const warningsOf = (flow: Fields[], ...filters: Fields[]): string[] =>
+    findings(pipeline('p', [app, cached, reply, ...filters], { flow: [...flow, { filter: 'reply' }] }));
+
+  it.each<[string, Fields[]]>([
+    ['x-time; leave out the time', [call({ headers: { 'X-Time': '{{ now | unixEpoch }}' } })]],
+    ['x-id; leave out the time, random value', [call({ headers: { 'X-Id': '{{ uuidv4 }}' } })]],
+    ['baggage; remove it from `copyHeaders`', [call({ copyHeaders: ['baggage'] })]],
+    ['authorization; fetch the token in a step with `reuse`', [login, call(withToken)]],
+  ])('is reported for a step: %s', (cause, flow) => {
+    const warnings = warningsOf(flow).map((warning) => warning.toLowerCase());
+    expect(warnings).toEqual([expect.stringContaining(cause.toLowerCase())]);
+    expect(warnings[0]).toContain('warning filters[1]: this cache may never hit');
+  });
+
+  it.each<[string, Fields[]]>([
+    ['a copied request ID', [call({ copyHeaders: ['X-Request-Id', 'traceparent', 'Authorization'] })]],
+    ['a reused token', [{ ...login, reuse: '5m' }, call(withToken)]],
+    ['a pool without a cache', [call({ headers: { 'X-Time': '{{ now }}' } }, 'app')]],
+  ])('is not reported for %s', (_name, flow) => expect(warningsOf(flow)).toEqual([]));
+
+  it.each([
+    ['X-Seal: ["{{ .responses.login.JSONBody.user }} {{ now }}"]', ['line 3 of its template']],
+    ['X-User: ["{{ .responses.login.JSONBody.user }}"]\n  X-Time: ["{{ now }}"]', []],
+  ])('is reported for a builder only if the changing header reads a response: %s', (headers, causes) => {
+    const builder = { name: 'build', kind: 'RequestBuilder', template: `url: /\nheaders:\n  ${headers}` };
+    const flow = [login, ...['build', 'cached'].map((filter) => ({ filter, namespace: 'user' }))];
+    expect(warningsOf(flow, builder)).toEqual(causes.map((cause) => expect.stringContaining(cause)));
+  });
+});

@@ -113,6 +113,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly servesBackendPools?: true;
   /** A node of the flow with this filter may have a `request`, which makes it a step. */
   readonly sendsSteps?: true;
+  /** Its `template` may print headers of the request, which then join the key of a cache if they come from a response. */
+  readonly printsRequestHeaders?: true;
   /** It runs a user's module. Compile allows any result in `jumpIf`, and proxies check them after loading. */
   readonly runsModule?: true;
   /** Its values are compiled modules. Its errors may name their imports and exports, so they are not redacted. */

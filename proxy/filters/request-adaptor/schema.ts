@@ -90,6 +90,7 @@ export const requestAdaptorSchema = defineFilterSchema({
   spec,
   results: ['decompressFailed', 'compressFailed', 'signFailed', 'buildErr'],
   role: 'adaptor',
+  printsRequestHeaders: true,
   changesPath: ({ method, path, template }) => Boolean(method) || path !== undefined || Boolean(template),
   removedHeaders: ({ header }) => [...(header?.del ?? []), ...Object.keys(header?.set ?? {})],
   access: {

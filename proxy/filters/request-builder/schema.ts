@@ -20,6 +20,7 @@ export const requestBuilderSchema = defineFilterSchema({
   }),
   results: ['buildErr'],
   role: 'adaptor',
+  printsRequestHeaders: true,
   changesPath: () => true,
   access: { ...harmless('protocol'), ...each(noDirection, 'sourceNamespace', 'template', 'leftDelim', 'rightDelim') },
   status: 'stable',

@@ -110,7 +110,7 @@ export function paramsRead(spec: TemplateSpec): string[] {
 }
 
 /** Null if the template has a mistake, which `checkTemplate` reports. */
-function treeOf(spec: TemplateSpec): Tree | null {
+export function treeOf(spec: TemplateSpec): Tree | null {
   try {
     return compileTemplate(spec.template ?? '', spec).tree;
   } catch (error) {
