@@ -76,6 +76,7 @@ function folder() {
   };
   return {
     store,
+    functions,
     rejected,
     put,
     ack,
@@ -126,6 +127,24 @@ describe('a function from a folder', () => {
     await put(hello, { runtime: 'inline', source: { configMapRef: { name: 'hello', key: 'code' } } });
     for (const text of ['two', 'three']) await put({ ...hello, kind: 'ConfigMap' }, { data: { code: code(text) } });
     expect(revisions()).toEqual([1, 2, 3]);
+  });
+
+  it.each([
+    ['a syntax error', 'BuildFailed'],
+    ['a host that it may not use', 'HostNotGranted'],
+  ] as const)('lets cron calls reach its earlier version after a refused edit with %s', async (_, refusal) => {
+    const { edit, ack, store, functions } = folder();
+    const routeFaults = () => Array.from(functions.all, ({ routeFault }) => routeFault);
+    await edit('one');
+    expect(routeFaults()).toEqual(['No proxy is connected.']);
+    await ack('runner', 'proxy');
+    const refusedEdit = [diagnostic(refusal, hello, '', 'why'), diagnostic('EarlierVersionServed', hello, '', 'kept')];
+    store.apply(store.list(hello.kind).map((object) => ({ type: 'upsert', object: { ...object, refusedEdit } })));
+    await ack('runner', 'proxy');
+    expect([...functions.all][0]?.conditions).toContainEqual(
+      expect.objectContaining({ type: 'Routed', status: 'False' }),
+    );
+    expect(routeFaults()).toEqual([null]);
   });
 
   it('keeps the revisions in use and the history limit, and none once it is deleted', async () => {

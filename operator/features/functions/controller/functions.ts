@@ -8,14 +8,14 @@
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { functionUnitName } from '#proxy/common/contract/units/function-unit.ts';
 import { functionKind } from '../resources/spec.ts';
-import { conditionTypes, type Condition, type ConditionInput } from '#operator/control/status/conditions.ts';
+import type { Condition, ConditionInput } from '#operator/control/status/conditions.ts';
 import type { Described, KindStatus, StatusChange } from '#operator/control/status/status.ts';
 import { urlsOf, type Gateway } from './addresses.ts';
 import type { Backend, BackendDeps, Instances } from './backend.ts';
 import { callFunction } from './cron-call.ts';
 import { CronTriggers, type CronDeps } from './cron.ts';
 import { latestReady } from './revisions.ts';
-import { functionStatus, functionSummary } from './status.ts';
+import { functionStatus, functionSummary, routeFaultOf } from './status.ts';
 import { FunctionTable, type KnownFunction, type TableOptions } from './table.ts';
 
 export interface FunctionsDeps extends TableOptions, Omit<CronDeps, 'call' | 'obstacle'> {
@@ -37,6 +37,8 @@ export interface Finding {
   readonly conditions: readonly Condition[];
   readonly instances: ReadonlyMap<string, Instances>;
   readonly proxies: number;
+  /** Why the function's route does not lead to it, or null. */
+  readonly routeFault: string | null;
 }
 
 export class Functions implements KindStatus, AsyncDisposable {
@@ -97,7 +99,8 @@ export class Functions implements KindStatus, AsyncDisposable {
     const { conditions, fields } = functionStatus({ known, input, instances, urls, refusal, mirrored });
     const names = [...units.keys()];
     const proxies = all.acks.sessions.filter(({ holds }) => names.some((name) => holds(name))).length;
-    this.described.set(key, { known, conditions, instances, proxies });
+    const routeFault = routeFaultOf(input, spec, this.deps.objectOf(key)?.refusedEdit ?? []);
+    this.described.set(key, { known, conditions, instances, proxies, routeFault });
     this.backend.reconcile(key);
     return { conditions, fields: spec !== null && instances.size < revisions.length ? null : fields };
   }
@@ -147,9 +150,8 @@ export class Functions implements KindStatus, AsyncDisposable {
 
   /** If the function does not own its route, the call would reach another object, which must not receive it. */
   private obstacle(key: string): string | null {
-    const { known, conditions = [] } = this.described.get(key) ?? {};
-    const routed = conditions.find(({ type }) => type === conditionTypes.routed);
-    if (routed?.status === 'False') return routed.message;
+    const { known, routeFault = null } = this.described.get(key) ?? {};
+    if (routeFault !== null) return routeFault;
     return latestReady(known?.revisions ?? []) === undefined ? 'No revision is ready yet.' : null;
   }
 }

@@ -16,6 +16,8 @@ import {
 } from '#operator/control/status/conditions.ts';
 import { conditionsSummary } from '#operator/control/status/print.ts';
 import type { Described, ObjectStatus } from '#operator/control/status/status.ts';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Instances, Problem } from './backend.ts';
 import { currentRevision, latestReady, routedRevisions, trafficOf } from './revisions.ts';
 import type { KnownFunction } from './table.ts';
@@ -111,6 +113,21 @@ const conflicts: ReadonlySet<string> = new Set([
   'HostNotGranted',
   'ForeignProtection',
 ]);
+
+/**
+ * Why the route of the function does not lead to it, or null. The condition `Routed` cannot tell that, because it also
+ * reports the findings about a refused edit, while the earlier version keeps its route.
+ */
+export function routeFaultOf(
+  input: ConditionInput,
+  spec: FunctionSpec | null,
+  refusedEdit: readonly Diagnostic[],
+): string | null {
+  const diagnostics = input.diagnostics.filter((found) => !refusedEdit.some((refusal) => sameValue(refusal, found)));
+  const served = { ...input, diagnostics };
+  const { status, message } = routingOf(conditionsOf(served), served, spec);
+  return status === 'False' ? message : null;
+}
 
 function routingOf(common: readonly Condition[], { diagnostics }: ConditionInput, spec: FunctionSpec | null): Verdict {
   const conflict = diagnostics.find(({ code }) => conflicts.has(code));
