@@ -4,6 +4,7 @@
 
 import { createServer, type AddressInfo, type ListenOptions, type Server, type Socket } from 'node:net';
 import { guarded } from '#proxy/protocols/http/socket-events.ts';
+import { adjustKeepAlive } from '#proxy/common/process/keep-alive.ts';
 import { bindServer } from '#proxy/common/process/machine.ts';
 
 const backlog = 4096;
@@ -69,7 +70,10 @@ export class ListenSockets {
       keepAlive: true,
       keepAliveInitialDelay: probeAfterMs,
     });
-    server.on('connection', (socket) => guarded(socket, this.onConnection)(socket));
+    server.on('connection', (socket) => {
+      adjustKeepAlive(socket);
+      guarded(socket, this.onConnection)(socket);
+    });
     server.once('error', reject);
     server.listen(options, () => {
       server.off('error', reject);

@@ -4,7 +4,7 @@ import { signingBounds } from '#operator/features/mesh/identity/signing-handler.
 import { sidecarShares } from '#operator/fleet/publish/sessions/sidecar-sessions.ts';
 import { meshBounds } from '#operator/features/mesh/resources/service-mesh.ts';
 import { instanceBounds } from '#operator/features/mesh/instances/instances.ts';
-import { maxPeers } from '#proxy/features/mesh/sidecar/call-metrics.ts';
+import { forgetPeerAfterMs, maxPeers } from '#proxy/features/mesh/sidecar/call-metrics.ts';
 import { registryBounds } from '#proxy/features/mesh/sidecar/registry/bounds.ts';
 import { maxDestinations } from '#proxy/common/contract/units/mesh-unit.ts';
 import { resolveTimeoutMs } from '#proxy/features/mesh/interception/outgoing.ts';
@@ -61,7 +61,12 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       'with interception, `appProtocol: tcp` lifts them',
       'the client waits',
     ],
-    ['callers or called pools with their own metrics in a sidecar', count(maxPeers), 'none', 'they count as `other`'],
+    [
+      'callers with their own metrics in a sidecar; called services and canaries',
+      `${count(maxPeers)} each; forgotten after ${forgetPeerAfterMs.usually / 3_600_000} h without a call, or ${forgetPeerAfterMs.whenFull / 60_000} min at the limit`,
+      'none',
+      'they count as `other` (`easegress_mesh_metrics_table_fill_ratio`)',
+    ],
     [
       'the registry that a sidecar emulates: services; connections per port; Nacos subscriptions per connection',
       [registryBounds.services, registryBounds.connections, registryBounds.subscriptions].map(count).join('; '),

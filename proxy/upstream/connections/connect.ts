@@ -23,6 +23,7 @@ import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
 import { meshServerNames, tunnelAccepted } from '#proxy/common/contract/mesh-identity.ts';
 import { contain } from '#proxy/common/process/contain.ts';
+import { adjustKeepAlive } from '#proxy/common/process/keep-alive.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { explained, ForbiddenAddress } from '#proxy/common/primitives/net/outbound-errors.ts';
@@ -295,6 +296,7 @@ class ConnectAttempt implements Deadline {
   private readonly onConnect = (): void => {
     const { tls, relay, tunnel, transport } = this.target;
     this.tcpDone = true;
+    adjustKeepAlive(this.socket);
     if (relay !== undefined) this.socket.write(relay);
     if (tls === null) this.onReady();
     else if ((relay ?? tunnel ?? transport) !== undefined) this.secure(tls);
@@ -415,7 +417,7 @@ function openTls(target: ConnectTarget, tls: TlsTarget, onread: OnReadOpts | nul
   };
   const socket = connectTls(options);
   socket.setNoDelay(true);
-  socket.setKeepAlive(true, tcpKeepAliveMs);
+  if (transport === undefined) socket.setKeepAlive(true, tcpKeepAliveMs);
   return socket;
 }
 

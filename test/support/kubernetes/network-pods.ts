@@ -1,7 +1,9 @@
 // Pods without Kubernetes: network namespaces on the bridge of hack/cluster/namespaces.sh, with real rules and sidecars.
 
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chmod, mkdtemp } from 'node:fs/promises';
+import type { Server, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -19,11 +21,15 @@ export function testPod(name: string, app: string, number: number): TestPod {
   return { name, app, addresses: [`10.10.0.${number}`, `fd00:10::${number}`] };
 }
 
-export function startPodOperator(manifests: string, flags: readonly string[] = []): Promise<Mesh> {
+let operatorPort = 0;
+
+/** Test files that run side by side need different ports. */
+export function startPodOperator(manifests: string, flags: readonly string[] = [], port = 9443): Promise<Mesh> {
   if (process.env['EASEGRESS_NODE_ADDRESS']?.includes(':') !== true) {
     throw new Error('this changes the network, so run it as `EASEGRESS_IPV6=1 hack/cluster/namespaces.sh COMMAND`');
   }
-  return startMesh(manifests, ['--listen', ':9443', ...flags]);
+  operatorPort = port;
+  return startMesh(manifests, ['--listen', `:${port}`, ...flags]);
 }
 
 export class NetworkPod implements AsyncDisposable {
@@ -74,6 +80,28 @@ export class NetworkPod implements AsyncDisposable {
     return this.programs.use(new Program(name, 'nsenter', [`--net=/run/netns/${this.netns}`, ...command], this.dir));
   }
 
+  /** Opens a connection from inside the Pod, for use in this process. */
+  async dial(host: string, port: number): Promise<Socket> {
+    const socket = await this.handleOf<Socket>(`net.connect(${port}, '${host}', send)`);
+    socket.allowHalfOpen = true;
+    return socket;
+  }
+
+  /** Lets a server of this process listen inside the Pod. */
+  async serve(port: number, server: Server): Promise<void> {
+    server.listen(await this.handleOf<Server>(`net.createServer().listen(${port}, send)`));
+    this.programs.defer(() => void server.close());
+  }
+
+  /** A child process creates a socket and passes it on. The socket stays in the network namespace of the Pod. */
+  private async handleOf<T>(expression: string): Promise<T> {
+    const script = `const send = () => process.send('', handle, () => process.exit()), handle = ${expression};`;
+    const command = [`--net=/run/netns/${this.netns}`, process.execPath, '-e', script];
+    const child = spawn('nsenter', command, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    const [[, handle]] = await Promise.all([once(child, 'message'), once(child, 'exit')]);
+    return handle;
+  }
+
   /** Does what the init container does. `wrapper` is a command that runs it. */
   redirect(flags: readonly string[] = [], wrapper: readonly string[] = []): Promise<string> {
     const command = [process.execPath, cli, 'sidecar', '--service=any', '--intercept=setup', ...flags];
@@ -84,7 +112,11 @@ export class NetworkPod implements AsyncDisposable {
   async startSidecar({ stateDir }: Mesh, flags: readonly string[] = []): Promise<Program> {
     const { app, addresses, explicit } = this.pod;
     const [namespace, name] = this.pod.name.split('/');
-    const access = [`--operator=${nodeAddress}:9443`, `--token-file=${stateDir}/token`, `--ca-file=${stateDir}/ca.pem`];
+    const access = [
+      `--operator=${nodeAddress}:${operatorPort}`,
+      `--token-file=${stateDir}/token`,
+      `--ca-file=${stateDir}/ca.pem`,
+    ];
     const own = [
       `--namespace=${namespace}`,
       `--name=${name}`,

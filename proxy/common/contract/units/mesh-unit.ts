@@ -23,6 +23,12 @@ const portPolicy = z.strictObject({
 });
 export type PortPolicy = z.infer<typeof portPolicy>;
 
+/**
+ * Stands for all ports of a Pod that no container or Service declares. When a Pod leaves its Service, a port may become
+ * undeclared while callers still have HTTP connections to it. Their requests use the rule with this number as its host.
+ */
+export const fallbackPort = 0;
+
 export const meshContent = z.discriminatedUnion('type', [
   z.strictObject({
     type: z.literal('pod'),
@@ -34,6 +40,7 @@ export const meshContent = z.discriminatedUnion('type', [
     addresses: z.array(z.string()),
     /** By number. Unless a port is `tcp`, the incoming listener has a rule with that number as its host. */
     ports: z.record(z.string(), portPolicy),
+    /** Always `tcp`. Connections that are already parsed as HTTP use the rule of `fallbackPort`. */
     otherPorts: portPolicy,
   }),
   /** Addresses outside of these CIDRs are not in the mesh, so a sidecar need not ask for them. */

@@ -36,7 +36,7 @@ export async function loadIdentity(dir: string, owner: string): Promise<StoredId
 export async function saveIdentity(dir: string, identity: StoredIdentity): Promise<void> {
   if (dir === '') return;
   const file = join(dir, fileName);
-  await replaceFile(file, JSON.stringify(identity));
+  await replaceFile(file, JSON.stringify(storedIdentity.parse(identity)));
 }
 
 /** Without roots, OpenSSL would trust the public CAs. */

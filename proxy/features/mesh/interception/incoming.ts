@@ -7,7 +7,7 @@
 
 import { gatewayId } from '#proxy/common/contract/mesh-identity.ts';
 import { probePort, sidecarPorts } from '#proxy/common/contract/sidecar.ts';
-import type { PortPolicy } from '#proxy/common/contract/units/mesh-unit.ts';
+import { fallbackPort, type PortPolicy } from '#proxy/common/contract/units/mesh-unit.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { unmapped } from '#proxy/common/primitives/net/ip.ts';
 import type { PendingConnection } from '#proxy/listeners/pending-connection.ts';
@@ -33,15 +33,16 @@ const closedPort: PortPolicy = { protocol: 'tcp', strict: true, tcpCallers: [], 
 
 /**
  * Settings for the upstreams that lead to the application. Each caller gets separate connections, which go to the
- * address that the caller dialled.
+ * address and port that the caller dialled. Without `openAs`, the application sees the address of its own Pod.
  */
-export function connectionsByCaller(openAs: OpenAs): ClientTargets {
+export function connectionsByCaller(openAs: OpenAs | null): ClientTargets {
   return {
-    keyOf: (client) => `${client?.peerAddress} ${client?.localAddress}`,
+    keyOf: (client) => `${client?.peerAddress} ${client?.localAddress} ${client?.localPort}`,
     targetOf: (endpoint, client) => ({
       ...endpoint,
       address: client?.localAddress ?? endpoint.address,
-      open: openAs(client?.peerAddress ?? ''),
+      port: client?.localPort ?? endpoint.port,
+      open: openAs?.(client?.peerAddress ?? ''),
     }),
   };
 }
@@ -95,8 +96,10 @@ export class IncomingInterceptor {
 
   /** Sets the host by which the request is routed. Returns why the policy of the port refuses the request, or null. */
   private chooseRule(head: RequestHead, peer: Peer): string | null {
-    head.destination = String(peer.localPort);
-    return peer.tls === undefined ? this.refusalOf(peer) : null;
+    const protocol = this.deps.destinations.pod?.ports[peer.localPort]?.protocol;
+    head.destination = String(protocol === undefined || protocol === 'tcp' ? fallbackPort : peer.localPort);
+    // A port that is declared as TCP may admit fewer callers than the fallback rule does.
+    return peer.tls === undefined || protocol === 'tcp' ? this.refusalOf(peer) : null;
   }
 
   private relayTo({ host: address, port }: Address, confirms: boolean, first: Buffer | null = null): Relay {

@@ -9,6 +9,7 @@ import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import { maxDestinations, type MeshPart, type PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { type Address, joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { sleep } from '#proxy/common/process/timers.ts';
 import type { PendingConnection } from '#proxy/listeners/pending-connection.ts';
 import type { ConnectionHandlers } from '#proxy/listeners/listener-options.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -22,6 +23,8 @@ import { type InterceptionDeps, Relay, type RelayPlan, type RelayTarget } from '
 /** How long the first connection to an address waits for an operator. */
 export const resolveTimeoutMs = 10_000;
 const maxAttempts = 3;
+/** How long a sidecar delays its drain for connections that it has not passed on yet, and how often it looks at them. */
+const settling = { maxMs: 3_000, intervalMs: 20 };
 
 interface Dialling {
   readonly pending: PendingConnection;
@@ -31,6 +34,9 @@ interface Dialling {
 
 export class OutgoingInterceptor {
   private readonly deps: InterceptionDeps;
+  private accepted = 0;
+  /** Connections that wait for the operator's answer about their address, or for their first bytes. */
+  private readonly undecided = new Set<PendingConnection>();
 
   constructor(deps: InterceptionDeps) {
     this.deps = deps;
@@ -39,10 +45,12 @@ export class OutgoingInterceptor {
   accept(pending: PendingConnection, handlers: ConnectionHandlers, to: Address): void {
     const { destinations } = this.deps;
     const dialling = { pending, handlers, to };
+    this.accepted++;
     // Relaying a connection that dialled the sidecar's own port, and so was not redirected, would cause a loop.
     const isOwn = isLoopback(to.host) || destinations.pod?.addresses.includes(to.host) === true;
     if (isOwn || !isLoopback(pending.socket.localAddress ?? '')) return pending.destroy();
     if (!destinations.mayBeInMesh(to.host)) return this.pass(dialling);
+    this.undecided.add(pending);
     const timer = setTimeout(
       () => this.unresolved(dialling, `no operator has said whether ${to.host} is in the mesh`),
       resolveTimeoutMs,
@@ -53,10 +61,24 @@ export class OutgoingInterceptor {
     });
     pending.socket.once('close', () => {
       clearTimeout(timer);
+      this.undecided.delete(pending);
       release?.();
     });
     if (release === null)
       this.unresolved(dialling, `the Pod has connections to ${maxDestinations} addresses of the cluster`);
+  }
+
+  /**
+   * Resolves when the connections that the application has opened so far are passed on, also those in the kernel's queue. A
+   * Job may have sent its data and exited, and a drain would close these connections with the data unread.
+   */
+  async settle(): Promise<void> {
+    const end = performance.now() + settling.maxMs;
+    let before: number;
+    do {
+      before = this.accepted;
+      await sleep(settling.intervalMs);
+    } while ((this.accepted > before || this.undecided.size > 0) && performance.now() < end);
   }
 
   around(next: ExchangeHandler): ExchangeHandler {
@@ -82,6 +104,7 @@ export class OutgoingInterceptor {
     const port = ports[to.port];
     if (port === undefined) return this.pass(dialling);
     detectHttp(pending, port.protocol, (http, first) => {
+      this.undecided.delete(pending);
       if (http !== null) handlers.onStarted(pending, http, first);
       else
         this.relay(dialling, first, { ...this.planFor(service, this.pick(port.endpoints)), endpoints: port.endpoints });
@@ -152,6 +175,7 @@ export class OutgoingInterceptor {
   }
 
   private relay({ pending, handlers }: Dialling, first: Buffer | null, plan: RelayPlan): void {
+    this.undecided.delete(pending);
     handlers.onStream(pending, new Relay(this.deps, { ...plan, first }), null);
   }
 }

@@ -4,7 +4,7 @@
 //                                    └─ destinations.ts ◀═ operator                kubelet ─▶ probes.ts ─┘
 
 import { podMember, sidecarListener, sidecarPorts } from '#proxy/common/contract/sidecar.ts';
-import { destinationsTopic } from '#proxy/common/contract/units/mesh-unit.ts';
+import { destinationsTopic, fallbackPort } from '#proxy/common/contract/units/mesh-unit.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -41,8 +41,10 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
   const [outgoing, incoming] = [sidecarListener(member, 'outgoing'), sidecarListener(member, 'incoming')];
   const openAs = await keepCallerAddresses(system);
   if (openAs === null) log.info({}, "the application sees the address of its own Pod instead of its callers'");
-  const byCaller = openAs && connectionsByCaller(openAs);
-  const applicationUpstreams = meshUnit('upstream', namespace, member.name, 'incoming', '');
+  const byCaller = connectionsByCaller(openAs);
+  // If the application cannot tell callers apart, they share their connections to every port that has its own upstream.
+  const portPrefix = openAs === null ? `${fallbackPort}/` : '';
+  const upstreamsByCaller = meshUnit('upstream', namespace, member.name, 'incoming', portPrefix);
   const sink = new SidecarSink(settings);
   const destinations = new Destinations(namespace, (addresses) => sink.fleet.report?.(destinationsTopic, addresses));
   const workload = {
@@ -80,7 +82,7 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
           observer: calls,
           http2: sidecarHttp2Limits,
           isAlive: livenessCheck(),
-          clientTargetsOf: (upstream) => (upstream.startsWith(applicationUpstreams) ? byCaller : null),
+          clientTargetsOf: (upstream) => (upstream.startsWith(upstreamsByCaller) ? byCaller : null),
           interceptOf: (listener) => (pending, handlers) => {
             const [side, dialled] = [sides.get(listener), originalDestination(system, pending.socket)];
             if (side === undefined || dialled === null) return pending.destroy();
@@ -124,7 +126,17 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
   );
   run.use(reportCalls(runtime.threads, sink.fleet, () => tally.calls()));
   const parts = run.move();
-  return { ...proxy, identity, calls: () => calls.total, [Symbol.asyncDispose]: () => parts.disposeAsync() };
+  return {
+    ...proxy,
+    identity,
+    calls: () => calls.total,
+    async drain() {
+      const side = sides.get(outgoing);
+      if (side instanceof OutgoingInterceptor) await side.settle();
+      await proxy.drain();
+    },
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
 }
 
 function requireSystemCalls(): SystemCalls {

@@ -3,6 +3,7 @@
 
 import { gatewayId } from '#proxy/common/contract/mesh-identity.ts';
 import { sidecarListener, type MeshServiceName, type SidecarSide } from '#proxy/common/contract/sidecar.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { familyHead, labelText, type Format } from '#proxy/common/process/metrics/exposition.ts';
 import { durationBuckets } from '#proxy/common/process/metrics/series.ts';
 import type { RequestObserver, RequestRecord } from '#proxy/telemetry/metrics/record.ts';
@@ -13,7 +14,17 @@ const durationMetric = {
   name: 'easegress_mesh_request_duration_seconds',
   help: 'Duration of calls between services of the mesh.',
 };
+const fillMetric = {
+  name: 'easegress_mesh_metrics_table_fill_ratio',
+  help: 'Share of the peers that a sidecar can count separately. At 1, further peers count as `other`.',
+};
+/** In each direction. */
 export const maxPeers = 2_000;
+/** The series of a peer are dropped after this long without a call. */
+export const forgetPeerAfterMs = { usually: 24 * 3_600_000, whenFull: 600_000 };
+/** A full table is searched for unused peers at most this often. */
+const sweepIntervalMs = 60_000;
+const sides = ['incoming', 'outgoing'] as const;
 const unknown = { namespace: '', name: 'unknown' };
 const other = { namespace: '', name: 'other' };
 const bounds = [...durationBuckets.map(String), '+Inf'];
@@ -27,6 +38,8 @@ class Calls {
   readonly byStatus = new Map<number, number>();
   readonly buckets = new Float64Array(bounds.length);
   seconds = 0;
+  /** The time of the first sweep after the last call, or null before that sweep. So a call need not read the clock. */
+  idleSince: number | null = null;
 
   constructor(labels: string) {
     this.labels = labels;
@@ -38,6 +51,7 @@ class Calls {
     while (seconds > (durationBuckets[bucket] ?? Infinity)) bucket++;
     this.buckets[bucket] = (this.buckets[bucket] ?? 0) + 1;
     this.seconds += seconds;
+    this.idleSince = null;
     const key = status + grpcStep * (1 + (grpcStatus <= lastGrpcStatus ? grpcStatus : unknownGrpcStatus));
     this.byStatus.set(key, (this.byStatus.get(key) ?? 0) + 1);
   }
@@ -48,14 +62,22 @@ function statusLabels(key: number): string {
   return `response_code="${key % grpcStep}"${grpcStatus < 0 ? '' : `,grpc_status="${grpcStatus}"`}`;
 }
 
+/** The labels depend on the pipeline and on the title of the pool. An edit can change both and keep the upstream's name. */
+interface CachedCalls {
+  readonly pipeline: string;
+  readonly poolTitle: string;
+  readonly calls: Calls;
+}
+
 export class CallMetrics implements RequestObserver {
   /** Calls in both directions. */
   total = 0;
   private readonly service: MeshServiceName;
   private readonly outgoing: string;
-  /** By the caller's ID, or by the unit that served the call. */
-  private readonly known = { incoming: new Map<string, Calls>(), outgoing: new Map<string, Calls>() };
-  private readonly byLabels = new Map<string, Calls>();
+  private readonly byLabels = { incoming: new Map<string, Calls>(), outgoing: new Map<string, Calls>() };
+  /** Saves building the labels for each call. The key is the caller's ID, or the unit that served the call. */
+  private readonly cache = new Map<string, CachedCalls>();
+  private sweptAt = Number.NEGATIVE_INFINITY;
 
   constructor(service: MeshServiceName, outgoing = sidecarListener(service, 'outgoing')) {
     this.service = service;
@@ -67,20 +89,34 @@ export class CallMetrics implements RequestObserver {
     if (record.method === '') return;
     this.total++;
     if (record.scheme === 'tcp') return;
-    const side = record.listener === this.outgoing ? 'outgoing' : 'incoming';
-    const key =
-      side === 'outgoing' ? (record.upstreams.at(-1)?.upstream ?? record.pipeline) : (record.peer.tls?.meshId ?? '');
-    (this.known[side].get(key) ?? this.open(side, key, record)).add(record);
+    const isOutgoing = record.listener === this.outgoing;
+    const pool = isOutgoing ? record.upstreams.at(-1) : undefined;
+    const pipeline = isOutgoing ? record.pipeline : '';
+    const poolTitle = pool?.title ?? '';
+    const key = isOutgoing ? (pool?.upstream ?? pipeline) : (record.peer.tls?.meshId ?? 'anonymous');
+    const cached = this.cache.get(key);
+    if (cached?.pipeline === pipeline && cached.poolTitle === poolTitle) return cached.calls.add(record);
+    const calls = isOutgoing
+      ? this.callsOf('outgoing', calleeOf(pipeline), canaryOf(poolTitle))
+      : this.callsOf('incoming', callerOf(key), '');
+    if (this.cache.size >= sides.length * maxPeers) this.cache.clear();
+    this.cache.set(key, { pipeline, poolTitle, calls });
+    calls.add(record);
   }
 
   *render(format: Format): Iterable<string> {
+    this.forgetUnused();
+    const all = sides.flatMap((side) => [...this.byLabels[side].values()]);
+    yield familyHead(fillMetric, 'gauge', format);
+    for (const side of sides)
+      yield `${fillMetric.name}{direction="${side}"} ${Math.min(1, this.byLabels[side].size / maxPeers)}\n`;
     yield familyHead(requestsMetric, 'counter', format);
-    for (const { labels, byStatus } of this.byLabels.values()) {
+    for (const { labels, byStatus } of all) {
       for (const [key, count] of byStatus) yield `${requestsMetric.name}{${labels},${statusLabels(key)}} ${count}\n`;
     }
     yield familyHead(durationMetric, 'histogram', format);
     const { name } = durationMetric;
-    for (const { labels, buckets, seconds } of this.byLabels.values()) {
+    for (const { labels, buckets, seconds } of all) {
       let count = 0;
       const lines = bounds.map(
         (bound, at) => `${name}_bucket{${labels},le="${bound}"} ${(count += buckets[at] ?? 0)}\n`,
@@ -89,20 +125,18 @@ export class CallMetrics implements RequestObserver {
     }
   }
 
-  private open(side: SidecarSide, key: string, { pipeline, upstreams }: RequestRecord): Calls {
-    const known = this.known[side];
-    if (known.size >= maxPeers) return this.callsOf(side, other, '');
-    const calls =
-      side === 'outgoing'
-        ? this.callsOf(side, calleeOf(pipeline), canaryOf(upstreams.at(-1)?.title ?? ''))
-        : this.callsOf(side, callerOf(key), '');
-    known.set(key, calls);
-    return calls;
+  private callsOf(side: SidecarSide, peer: MeshServiceName, canary: string): Calls {
+    const table = this.byLabels[side];
+    const own = this.labelsOf(side, peer, canary);
+    const hasRoom = (): boolean => table.has(own) || table.size < maxPeers;
+    if (!hasRoom() && performance.now() - this.sweptAt >= sweepIntervalMs) this.forgetUnused();
+    const labels = hasRoom() ? own : this.labelsOf(side, other, '');
+    return getOrInsert(table, labels, () => new Calls(labels));
   }
 
-  private callsOf(direction: SidecarSide, peer: MeshServiceName, canary: string): Calls {
+  private labelsOf(direction: SidecarSide, peer: MeshServiceName, canary: string): string {
     const [source, destination] = direction === 'outgoing' ? [this.service, peer] : [peer, this.service];
-    const labels = labelText({
+    return labelText({
       direction,
       source_namespace: source.namespace,
       source_service: source.name,
@@ -110,9 +144,18 @@ export class CallMetrics implements RequestObserver {
       destination_service: destination.name,
       canary,
     });
-    const calls = this.byLabels.get(labels) ?? new Calls(labels);
-    this.byLabels.set(labels, calls);
-    return calls;
+  }
+
+  private forgetUnused(): void {
+    const now = (this.sweptAt = performance.now());
+    for (const table of Object.values(this.byLabels)) {
+      const maxIdleMs = table.size >= maxPeers ? forgetPeerAfterMs.whenFull : forgetPeerAfterMs.usually;
+      for (const calls of table.values()) {
+        calls.idleSince ??= now;
+        if (now - calls.idleSince >= maxIdleMs) table.delete(calls.labels);
+      }
+    }
+    this.cache.clear();
   }
 }
 

@@ -16,6 +16,7 @@ import { TcpTunnel } from '#proxy/upstream/tcp-tunnel.ts';
 import { IdentityKeeper } from '../identity/identity-keeper.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
+import { useSidecarKeepAlive } from '#proxy/common/process/keep-alive.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
@@ -170,6 +171,7 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   using _crashes = settings.logFormat === 'json' ? logWarningsAndCrashes(log, () => process.exit(1)) : null;
   containRejections();
   keepHeapsSmall();
+  useSidecarKeepAlive();
   const start =
     settings.intercept === 'on' ? (await import('../interception/start.ts')).startIntercepting : startSidecar;
   await using sidecar = await start(settings, log);

@@ -6,6 +6,9 @@ import { meshRows, meshTable } from '#operator/commands/status/mesh-rows.ts';
 import { Views } from '#operator/fleet/publish/views/views.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { gatewayId, workloadId } from '#proxy/common/contract/mesh-identity.ts';
+import { podMember } from '#proxy/common/contract/sidecar.ts';
+import { fallbackPort } from '#proxy/common/contract/units/mesh-unit.ts';
+import { meshUnit } from '#proxy/common/contract/units/names.ts';
 import { compile, createCompiler } from '#test/support/extensions.ts';
 import {
   asYaml,
@@ -70,6 +73,16 @@ it.each([
   [{ name: 'web', port: 80 }, 'detect'],
 ])('takes the port %j as %s', (port, protocol) => {
   expect(protocolOf(port)).toBe(protocol);
+});
+
+it('gives undeclared ports a rule for exactly the callers who may open opaque TCP to them', () => {
+  const allow = [{ from: ['orders'] }, { from: ['rates'], pathRegex: '/public' }];
+  const guard = mesh({ name: 'stock', tenant: 'store', allow }, { name: 'orders' }, { name: 'rates' });
+  const callers = [gatewayId, ...['orders', 'stock', 'store'].map((account) => workloadId('shop', account))];
+  expect(content('mesh/pod/shop/stock-1', guard)).toMatchObject({ otherPorts: { tcpCallers: callers } });
+  expect(content(meshUnit('rule', 'shop', podMember('stock-1'), 'incoming', fallbackPort), guard)).toMatchObject({
+    paths: [{ callers }],
+  });
 });
 
 it('derives the usual CIDR of Services or Pods from one address', () => {

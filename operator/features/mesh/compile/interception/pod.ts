@@ -8,7 +8,7 @@ import type { CompiledUnit } from '#operator/compile/result.ts';
 import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { gatewayId } from '#proxy/common/contract/mesh-identity.ts';
 import { podMember, sidecarAudience, sidecarListener } from '#proxy/common/contract/sidecar.ts';
-import type { PortPolicy, PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
+import { fallbackPort, type PortPolicy, type PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import { forbiddenPart, meshUnit, unitName } from '#proxy/common/contract/units/names.ts';
@@ -44,7 +44,8 @@ export const podCell: CellKind<Output> = {
       port,
       ...compilePort(read, { pod, source, port, protocol }),
     }));
-    const units = ports.flatMap((port) => port.units);
+    const others = compilePort(read, { pod, source, port: fallbackPort, protocol: 'tcp' });
+    const units = [...ports, others].flatMap((port) => port.units);
     const rules = units.flatMap(({ unit }) => (unit.kind === 'rule' ? unit.name : []));
     const owner = ownerContent(sidecarListener(member, 'incoming'), { rank: 0, createdAt: '', key: audience }, rules);
     const services = servicesOf(read, pod);
@@ -55,7 +56,7 @@ export const podCell: CellKind<Output> = {
       workload: services[0] ?? account,
       addresses,
       ports: Object.fromEntries(ports.map(({ port, policy }) => [port, policy])),
-      otherPorts: compilePort(read, { pod, source, port: 0, protocol: 'tcp' }).policy,
+      otherPorts: others.policy,
     };
     // With the ServiceMeshes as sources of the Pod's unit, they are only `Programmed` once this sidecar enforces them.
     const meshes = Array.from(
@@ -86,7 +87,6 @@ export const podCell: CellKind<Output> = {
 interface PodPort {
   readonly pod: SidecarPod;
   readonly source: Source;
-  /** 0 stands for all ports that no container or Service declares. */
   readonly port: number;
   readonly protocol: PortProtocol;
 }
@@ -96,16 +96,21 @@ function compilePort(
   { pod, source, port, protocol }: PodPort,
 ): { policy: PortPolicy; units: CompiledUnit[] } {
   const { claims, mode } = guardsOf(read, pod, port);
+  const isFallback = port === fallbackPort;
+  const hasRule = protocol !== 'tcp' || isFallback;
   const key = `${pod.namespace}/${podMember(pod.name)}/incoming/${port}`;
   const exposed = exposedPorts(read, pod).find((each) => each.port === port);
   const title = `${pod.namespace}/${exposed?.service ?? pod.spec.account}`;
   // The application listens on the address family of its Service.
   const { addresses } = pod.spec;
   const host = addresses.find((address) => address.includes(':') === exposed?.isIpv6) ?? addresses[0] ?? '';
-  const servers = [{ scheme: 'http' as const, host, port, path: '', weight: -1, keepHost: true, tags: [] }];
+  // For the fallback, the sidecar replaces the port with the one that was dialled. A server needs some valid port.
+  const servers = [
+    { scheme: 'http' as const, host, port: isFallback ? 1 : port, path: '', weight: -1, keepHost: true, tags: [] },
+  ];
   const units: CompiledUnit[] = [];
   const pipeline = (suffix: string, filters: readonly MeshFilter[]): string | null => {
-    if (protocol === 'tcp') return null;
+    if (!hasRule) return null;
     const made = compileFilters(read, filters, { key: `${key}${suffix}`, title: `${title}#incoming${suffix}`, source });
     for (const compiled of made.units) {
       const { kind, name, content } = compiled.unit;
@@ -113,16 +118,18 @@ function compilePort(
     }
     return made.name;
   };
-  const [limits] = claims.flatMap(({ service }) => service.resilience?.rateLimiter ?? []);
+  const [limits] = protocol === 'tcp' ? [] : claims.flatMap(({ service }) => service.resilience?.rateLimiter ?? []);
   const application = pipeline('', [
     ...(limits === undefined ? [] : [{ name: 'rateLimiter', kind: 'RateLimiter', fields: limits } as const]),
     { name: 'proxy', kind: 'Proxy', fields: { pools: [{}], serverMaxBodySize: -1 } },
   ]);
   let refusal: string | null = null;
   const forbidden = (): string | null =>
-    (refusal ??= pipeline(`/${forbiddenPart}`, [
-      answer(403, `Service ${title} does not allow this caller to use this method and path.`),
-    ]));
+    protocol === 'tcp'
+      ? null
+      : (refusal ??= pipeline(`/${forbiddenPart}`, [
+          answer(403, `Service ${title} does not allow this caller to use this method and path.`),
+        ]));
   // An invalid ServiceMesh may be meant to guard this Pod, so no sidecar is admitted.
   const isClosed = claimed(read, meshSettings, pod.namespace).some(
     ({ object }) => read.get(objects, object)?.object === null,
@@ -134,12 +141,13 @@ function compilePort(
   // Each list is [unrestricted callers, ...rules for restricted callers, refusal]. The refusals go last in the merged
   // list, so that one entry of a ServiceMesh cannot refuse a call that another allows.
   const unlimited = lists.flatMap((list) => list.slice(0, 1));
-  const paths = [
-    ...unlimited,
+  const restricted = [
     ...lists.flatMap((list) => list.slice(1, -1)),
     ...lists.flatMap((list) => list.slice(1).slice(-1)),
   ];
-  if (protocol !== 'tcp') {
+  // The fallback admits exactly the callers who could also open opaque TCP.
+  const paths = isFallback ? unlimited : [...unlimited, ...restricted];
+  if (hasRule) {
     units.push(
       emit('rule', meshUnit('rule', key), { hosts: [{ kind: 'exact', value: String(port) }], ipFilter: null, paths }, [
         source,
@@ -149,7 +157,7 @@ function compilePort(
   const admitted = unlimited.some(({ callers }) => callers === undefined)
     ? null
     : unlimited.flatMap(({ callers = [] }) => callers);
-  const limited = limits !== undefined && protocol !== 'tcp';
+  const limited = limits !== undefined;
   // Opaque TCP would bypass the rate limit.
   const tcpCallers = limited && protocol === 'http' ? [gatewayId] : admitted;
   return { policy: { protocol, strict: mode === 'strict', tcpCallers, limited }, units };
