@@ -130,16 +130,21 @@ export type Verdict =
 
 type Answer = Verdict | Promise<Verdict>;
 
+interface ConnectRequest {
+  readonly password: Buffer | undefined;
+  readonly cleanStart: boolean;
+  readonly will?: Publication;
+  /** If the password is a token, the client's name comes from its claim `usernameClaim`. */
+  readonly isNamedByClaim?: boolean;
+}
+
 /**
  * An absent hook costs nothing. If a hook throws or rejects, the packet is refused with `unavailable`. Each hook must
  * settle in bounded time. `publish` is called in the order of a client's packets, up to `receiveMaximum` at once, and
  * the verdicts are applied in that order. The other hooks run one at a time for a client.
  */
 export interface PacketHooks {
-  readonly connect?: (
-    client: Client,
-    request: { readonly password: Buffer | undefined; readonly cleanStart: boolean; readonly will?: Publication },
-  ) => Answer;
+  readonly connect?: (client: Client, request: ConnectRequest) => Answer;
   /** Also called for a will when it is due, with `will` set. */
   readonly publish?: (client: Client, publication: Publication, will: boolean) => Answer;
   /** Called for each filter of the packet, as the client wrote it, including `$share/group/`. */

@@ -38,7 +38,8 @@ export function packetHooks(slots: PacketSlots, warn?: Warn, observer?: RequestO
   ).map((type) => slots[type] && new PacketPipeline(slots[type], warn, observer));
   return {
     ...(connect && {
-      connect: (client, { password, will }) => connect.run(client, { type: 'Connect', password, topic: will?.topic }),
+      connect: (client, { password, will, isNamedByClaim }) =>
+        connect.run(client, { type: 'Connect', password, topic: will?.topic, isNamedByClaim }),
     }),
     ...(publish && {
       publish: (client, message, isWill) =>

@@ -12,6 +12,7 @@ import { tokenOf } from './wire/token.ts';
 export interface PacketFacts {
   readonly type: Packet['type'];
   readonly password?: Buffer | undefined;
+  readonly isNamedByClaim?: boolean | undefined;
   readonly topic?: string | undefined;
   readonly qos?: Packet['qos'] | undefined;
   readonly message?: Publication;
@@ -22,7 +23,7 @@ export interface PacketFacts {
 
 export function packetContext(client: Client, facts: PacketFacts, pipeline: RoutedConfiguration): Context {
   const { clientId, username = '', peer } = client;
-  const { type, password, topic = '', qos = 0, message } = facts;
+  const { type, password, topic = '', qos = 0, message, isNamedByClaim = false } = facts;
   const request = {
     method: 'POST',
     target: `/mqtt/${type.toLowerCase()}`,
@@ -35,7 +36,7 @@ export function packetContext(client: Client, facts: PacketFacts, pipeline: Rout
   const { address, port } = peer;
   const origin = { peer: { address, port, localAddress: '', localPort: 0 }, startedAt: performance.now(), inform };
   const ctx = new Context(request, new SharedState(pipeline, origin, address, request));
-  ctx.shared.packet = { type, clientId, username, password, topic, qos, isBanned: false };
+  ctx.shared.packet = { type, clientId, username, password, topic, qos, isNamedByClaim, isBanned: false };
   const userProperties = Object.fromEntries(message?.properties?.userProperties ?? []);
   const retain = message?.retain ?? false;
   const commonName = peer.certificate?.commonName ?? '';

@@ -362,6 +362,12 @@ describe('Validator', () => {
 
   it.each<[object, string]>([
     [{}, 'no check is configured'],
+    [{ claims: { groups: { values: ['a'] } }, headers: { 'X-A': { regexp: '.' } } }, 'must be the only check'],
+    [{ claims: {} }, '`claims` is empty'],
+    [
+      { jwt: { jwksUrl: 'https://a.test', issuers: [{ issuer: 'b', jwksUrl: 'https://b.test' }] } },
+      'move it into an entry',
+    ],
     [{ jwt: {} }, 'there is no key'],
     [{ jwt: { secret: '00' } }, '`algorithm` is missing'],
     [{ jwt: { algorithm: 'RS256', secret: '00' } }, 'use `publicKey`, `jwks` or `jwksUrl`'],

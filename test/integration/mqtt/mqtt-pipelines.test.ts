@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { SignJWT } from 'jose';
 import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { manifest, object, pipeline } from '#test/support/fixtures/manifests.ts';
@@ -143,6 +144,24 @@ describe('pipelines for packets', () => {
     const eve = await as(tokenFor('eve'), 'door');
     await eve.subscribeAsync('devices/eve/#');
     await expect(eve.subscribeAsync('devices/ada/#')).rejects.toThrow('Not authorized');
+  });
+
+  it('refuse a token of one of several issuers, if its claim would name the user', async () => {
+    const key = { algorithm: 'HS256', secret: Buffer.from(secret).toString('hex') };
+    const jwt = { issuers: ['a', 'b'].map((issuer) => ({ issuer, ...key })) };
+    const [named, plain] = [await reservePort(), await reservePort()];
+    const common = { address: '127.0.0.1', rules: rules({ Connect: 'issuers' }) };
+    const objects = [
+      object('MQTTProxy', 'named', { ...common, port: named, usernameClaim: 'sub' }),
+      object('MQTTProxy', 'plain', { ...common, port: plain }),
+      pipeline('issuers', [{ name: 'token', kind: 'Validator', jwt }]),
+    ];
+    await world.write('issuers.yaml', manifest(...objects));
+    const password = await new SignJWT({ iss: 'a', sub: 'ada' })
+      .setProtectedHeader({ alg: 'HS256' })
+      .sign(Buffer.from(secret));
+    expect((await connect({ port: plain, password })).connected).toBe(true);
+    await expect(connect({ port: named, password })).rejects.toMatchObject({ code: 0x86 });
   });
 
   it('restrict subscriptions with the example from the manual', async () => {

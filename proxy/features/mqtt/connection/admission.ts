@@ -69,6 +69,7 @@ export async function admit(
       refused('badCredentials', `The token has no user name in its claim ${broker.settings.usernameClaim}.`),
     );
   }
+  const isNamedByClaim = certified === undefined && broker.settings.usernameClaim !== undefined;
   const isVouchedFor = broker.hooks.connect !== undefined || peer.certificate !== undefined;
   let login: Login = { username, hash: undefined, isCertified: certified !== undefined, isVouchedFor };
   const { password, cleanStart, will } = connect;
@@ -94,7 +95,8 @@ export async function admit(
   };
   const hook = broker.hooks.connect;
   if (hook) {
-    const verdict = await ask(broker, () => hook(client, { password, cleanStart, ...(will && { will }) }));
+    const request = { password, cleanStart, ...(will && { will }), ...(isNamedByClaim && { isNamedByClaim }) };
+    const verdict = await ask(broker, () => hook(client, request));
     if (verdict?.kind === 'refuse') return settle(refused(verdict.reason));
     // A connection that has closed must not take the session from a later one.
     if (receiver.closed) return undefined;
