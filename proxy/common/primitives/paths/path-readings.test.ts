@@ -25,7 +25,7 @@ it('normalises to one reading, and never to a reading that the path did not have
 });
 
 it('charges the regular expressions of all readings to one budget', () => {
-  const regexp = compile('^b[a-z]{999}');
+  const regexp = compile('^/a[a-z]{999}');
   const matches = (text: string): boolean => {
     beginEffort();
     return regexp.test(text);
