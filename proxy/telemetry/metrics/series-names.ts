@@ -2,6 +2,7 @@
 
 import type { SeriesFamily } from '#proxy/common/process/metrics/series-text.ts';
 import { keyOfUnit, kindOfUnit } from '#proxy/common/contract/units/names.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { upstreamReasons } from './failures.ts';
 
 const families = {
@@ -31,6 +32,13 @@ const families = {
     bytes: false,
     compact: 'brief',
     failures: upstreamReasons,
+    usualFailures: [
+      'NoEndpoint',
+      'ConnectFailed',
+      'ConnectTimeout',
+      'UpstreamReset',
+      'UpstreamTimeout',
+    ] satisfies ProxyErrorCode[],
   },
 } as const satisfies Record<string, SeriesFamily>;
 

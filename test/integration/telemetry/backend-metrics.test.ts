@@ -116,7 +116,7 @@ const callsOf = (name: string, of = world) =>
     `route_name="${name}"`,
     ['backend', 'backend_port', 'canary', 'status'],
     of,
-  );
+  ).then((all) => all.filter((sample) => !sample.endsWith(' 0')));
 const requestsOf = (name: string, metric = 'requests') =>
   samples(`nginx_ingress_controller_${metric}`, `ingress="${name}"`, ['path', 'service', 'canary', 'method', 'status']);
 

@@ -29,13 +29,13 @@ async function seriesOfRoute(flags: Record<string, string>): Promise<string[][]>
   return pages;
 }
 
-it('shows at most 15 of the 81 series of a route, among them all that the dashboards and alerts ask for', async () => {
-  expect((await seriesOfRoute({}))[1]).toHaveLength(81);
+it('shows at most 17 of the 94 series of a route, among them all that the dashboards and alerts ask for', async () => {
+  expect((await seriesOfRoute({}))[1]).toHaveLength(94);
   const [quick = [], slow = []] = await seriesOfRoute({ 'compact-metrics': 'true' });
-  expect(slow).toHaveLength(15);
+  expect(slow).toHaveLength(17);
   // On a busy machine, the first request may have been slow too.
   const isSlow = (line: string): boolean => line.includes('le="0.1"} 0');
-  if (!quick.some(isSlow)) expect(quick).toHaveLength(3);
+  if (!quick.some(isSlow)) expect(quick).toHaveLength(5);
   const folder = join(import.meta.dirname, '../../../config/monitoring');
   const queries = readdirSync(folder).map((file) => readFileSync(join(folder, file), 'utf8'));
   const asked = new Set(
@@ -43,4 +43,15 @@ it('shows at most 15 of the 81 series of a route, among them all that the dashbo
   );
   expect(new Set(slow.map((line) => line.split('{')[0]))).toEqual(asked);
   expect(slow.filter((line) => line.includes('le="2.5"} 2'))).toHaveLength(3);
+});
+
+it('shows the series of the usual failures before the first failure, so that Prometheus sees it', async () => {
+  const [healthy = []] = await seriesOfRoute({});
+  expect(healthy).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^easegress_route_requests_total.*code_class="5xx"} 0$/),
+      expect.stringMatching(/^easegress_backend_requests_total.*status="503"} 0$/),
+      expect.stringMatching(/^easegress_upstream_failures_total.*reason="ConnectFailed"} 0$/),
+    ]),
+  );
 });

@@ -1,5 +1,8 @@
 // Writes the request counters as text for /metrics. The functions yield once per name, so that the caller can pause
 // between names. Names without a request are left out: 10,000 idle routes make a short page.
+//
+// Prometheus only sees the rise between two samples, so it misses the counts with which a series first appears. The
+// series of the usual failures are therefore written from a name's first request on, even if they are zero.
 
 import type { Exemplar } from './exemplars.ts';
 import { escapeLabel, familyHead, numberText, type Format, type MetricHelp } from './exposition.ts';
@@ -20,6 +23,8 @@ export interface SeriesFamily {
   readonly compact?: 'omitted' | 'brief';
   /** The failure reasons that are counted, in cell order; at most 11. */
   readonly failures?: readonly string[];
+  /** The failure reasons that are also written if they are zero, except in compact metrics. */
+  readonly usualFailures?: readonly string[];
   /** Counters in the cells after the failures; at most 19 with those. `labels` is preformatted. */
   readonly counters?: readonly { readonly name: string; readonly help: string; readonly labels?: string }[];
 }
@@ -76,13 +81,15 @@ export function* familyText(
     if (requestsOf(row) > 0) busy.push({ row, label: labelOf(family, row) });
     yield '';
   }
+  const shownAtZero = new Set(['5xx', ...(isBrief ? [] : (family.usualFailures ?? []))]);
   function* split(metric: MetricHelp, by: string, values: readonly string[], first: number): Generator<string> {
     yield familyHead(metric, 'counter', format);
     for (const { row, label } of busy) {
       let lines = '';
       for (let index = 0; index < values.length; index++) {
         const value = row.value(first + index);
-        if (value > 0) lines += `${metric.name}{${label},${by}="${values[index]}"} ${value}\n`;
+        if (value > 0 || shownAtZero.has(values[index] ?? ''))
+          lines += `${metric.name}{${label},${by}="${values[index]}"} ${value}\n`;
       }
       yield lines;
     }

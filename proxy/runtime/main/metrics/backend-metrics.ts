@@ -23,15 +23,19 @@ const durations = {
 
 const { callSeconds } = backendHistograms;
 
+/** Prometheus misses the counts with which a series first appears, so these are written as zero. A zero needs no slot. */
+const usualFailures = ['500', '502', '503', '504'];
+
 export function* backendText(slots: BackendSlots, format: Format, isCompact: boolean): Generator<string> {
   yield familyHead(requests, 'counter', format);
   for (const { labels, series } of slots.all()) {
-    let lines = '';
+    const counts = new Map<string, number>();
     for (const [status, same] of Map.groupBy(series, (each) => each.labels.status)) {
       const count = countOf(callSeconds, summed(same));
-      if (count > 0) lines += `${requests.name}{${labels},status="${status}"} ${count}\n`;
+      if (count > 0) counts.set(status, count);
     }
-    yield lines;
+    if (counts.size > 0 && !isCompact) for (const status of usualFailures) counts.set(status, counts.get(status) ?? 0);
+    yield Array.from(counts, ([status, count]) => `${requests.name}{${labels},status="${status}"} ${count}\n`).join('');
   }
   yield familyHead(durations, 'histogram', format);
   for (const { labels, series } of slots.all()) {

@@ -60,11 +60,11 @@ function createProxy(cap = 1000, withNginx = false) {
         upstreams,
       });
     },
-    /** Route, status and count of each series. */
+    /** Route, status and count of each series that is not zero. */
     counts(): string[] {
       for (const name of wanted.splice(0)) slots.assign(name, { post });
       const page = [...backendText(slots, 'prometheus', false)].join('');
-      return Array.from(page.matchAll(/route_name="(\w+)".*status="(\w+)"\} (\d+)/g), (found) =>
+      return Array.from(page.matchAll(/route_name="(\w+)".*status="(\w+)"\} ([1-9]\d*)/g), (found) =>
         found.slice(1).join(' '),
       );
     },
