@@ -21,6 +21,11 @@ export interface CompiledPath<T = unknown> {
   readonly index: number;
   /** Unlike `index`, this identifies the path across edits of its rule. */
   readonly key: number;
+  /**
+   * Null until the rule is edited. Then the place of this route in the newest version, for its statistics. The index is
+   * -1 if the route has been removed.
+   */
+  place: { rule: string; pathIndex: number } | null;
   readonly exact: string;
   readonly prefix: string;
   /** Length of `prefix` in UTF-8. */
@@ -213,6 +218,7 @@ function compilePath<T>(
     rewriteTarget,
     index,
     key: routeKeyOf(content),
+    place: null,
     exact: path,
     prefix: pathPrefix,
     prefixBytes: Buffer.byteLength(pathPrefix, 'utf8'),

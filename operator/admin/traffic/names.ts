@@ -34,7 +34,7 @@ export function pipelinesOfRoute(
 ): Unit<'pipeline'>[] {
   const { unit: rule, part, row } = route;
   const path = unitOf(units, rule, 'rule')?.content.paths[Number(part)];
-  // After an edit, the statistics may still be those of the route's former pipeline.
+  // Until the first request after an edit, the statistics still name the route's former pipeline.
   const names = [row?.pipeline ?? '', ...(path === undefined ? [] : pipelinesOfPath(path))];
   for (const { unit } of units.values()) {
     if (unit.kind === 'owner' && unit.content.rules.includes(rule))

@@ -237,13 +237,16 @@ describe('lists', () => {
     expect(sumStats((await fleet.read({ kinds: ['pool'] })).rows)?.totals.requests).toBe(2);
   });
 
-  it('reset a route when an edit puts another path at its position', async () => {
+  it('go on when a route gets another pipeline', async () => {
     const fleet = fleetOf();
     fleet.send(requestTo('a'), 7);
     fleet.send(requestTo('a', { pipeline: '', status: 413 }));
     expect((await fleet.one(routeOf('a'))).totals.requests).toBe(8);
     fleet.send(requestTo('a', { pipeline: 'pipeline/default/new' }));
-    expect((await fleet.one(routeOf('a'))).totals.requests).toBe(1);
+    expect((await fleet.one(routeOf('a'))).row).toMatchObject({
+      pipeline: 'pipeline/default/new',
+      totals: { requests: 9 },
+    });
   });
 
   it('make a graph in which a route on two listeners has two edges', async () => {

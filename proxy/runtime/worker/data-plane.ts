@@ -179,7 +179,8 @@ class ThreadPlane implements ServingPlane {
       else if (change.step.addresses[name] === undefined) staged.commit();
       else late.push([name, staged]);
     }
-    this.routes.commit(removes, rejected);
+    const rules = this.routes.commit(removes, rejected);
+    for (const part of this.parts) part.rulesChanged?.(rules.before, rules.after);
     for (const unit of ofKind(change, 'owner')) if (!rejected.has(unit.name)) this.certificates.setOwner(unit);
     for (const unit of ofKind(change, 'listener')) if (!rejected.has(unit.name)) this.certificates.setListener(unit);
     for (const [name, staged] of late) {

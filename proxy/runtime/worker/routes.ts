@@ -79,9 +79,10 @@ export class Routes {
     this.stagedOwners.set(unit.name, compileOwner(unit.name, unit.content, rules));
   }
 
-  /** Ignores the `rejected` units of the prepared change. */
-  commit(removes: Iterable<string>, rejected: ReadonlySet<string>): void {
+  /** Ignores the `rejected` units of the prepared change. Returns the previous and the new versions of the changed rules. */
+  commit(removes: readonly string[], rejected: ReadonlySet<string>): { before: Rule[]; after: Rule[] } {
     const changed = new Set<string>();
+    const previous = new Map([...removes, ...this.stagedRules.keys()].map((name) => [name, this.rules.get(name)]));
     for (const name of removes) {
       this.removeOwner(name);
       this.closed.delete(name);
@@ -103,6 +104,10 @@ export class Routes {
     }
     this.replaceRules(changed, rejected);
     this.forgetStaged();
+    return {
+      before: [...changed].flatMap((name) => previous.get(name) ?? []),
+      after: [...changed].flatMap((name) => this.rules.get(name) ?? []),
+    };
   }
 
   forgetStaged(): void {

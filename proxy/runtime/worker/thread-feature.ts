@@ -1,5 +1,6 @@
 // What a feature adds to each data thread: a kind of unit, listeners that do not speak HTTP, or a transport for HTTP.
 
+import type { CompiledRule } from '#proxy/router/rule.ts';
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { AnyUnit, ListenerContent, EndpointsContent } from '#proxy/common/contract/units/units.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
@@ -52,6 +53,8 @@ export interface ThreadPart {
   prepare?(unit: AnyUnit): Promise<Staged> | null;
   /** Called for every removed unit, even if it does not belong to this feature. */
   remove?(name: string): void;
+  /** Called with the previous and the new versions of the rules that a change has removed, replaced or added. */
+  rulesChanged?(before: readonly CompiledRule[], after: readonly CompiledRule[]): void;
   /** The service that takes the connections of a listener instead of HTTP, if there is one. */
   listener?(name: string, content: ListenerContent): RawService | undefined;
   /** The transport that brings further connections to a listener, if there is one. */

@@ -148,7 +148,7 @@ function assemblePlane(
   const plane = createDataPlane({
     log,
     series,
-    features: [...features, () => ({ remove: figures.noteDeleted })],
+    features: [...features, () => ({ remove: figures.noteDeleted, rulesChanged: figures.rulesChanged })],
     stateDir: start.stateDir,
     group: { id: start.groupId ?? '', count: start.count ?? 1 },
     upstream: {

@@ -58,7 +58,7 @@ export class TrafficCounter implements RequestObserver {
     }
     this.addToUnit('listener', record.listener, '');
     if (record.owner !== '') this.addToUnit('owner', record.owner, record.listener);
-    const route = record.rule !== '' && record.pathIndex >= 0 ? this.addToRoute(record) : null;
+    const route = this.addToRoute(record);
     this.addToHost(record, route, now * stepSeconds);
     const responder = earlyResponder(record);
     if (record.pipeline !== '' && responder === '') this.addToUnit('pipeline', record.pipeline, '');
@@ -125,21 +125,16 @@ export class TrafficCounter implements RequestObserver {
     meter?.add(sample);
   }
 
-  private addToRoute({ listener, owner, rule, pathIndex, pipeline }: RequestRecord): TrafficMeter | null {
+  private addToRoute(record: RequestRecord): TrafficMeter | null {
     const { table, sample } = this;
+    const { listener, owner, pipeline } = record;
+    const { rule, pathIndex } = record.path?.place ?? record;
+    if (rule === '' || pathIndex < 0) return null;
     const part = String(pathIndex);
     let meter = table.find(rule, part);
     while (meter !== null && (meter.name.owner !== owner || meter.name.from !== listener)) meter = meter.sibling;
-    // After an edit, another path may have this index. Requests that are rejected before their pipeline runs have no
-    // pipeline name.
-    if (meter !== null && pipeline !== '' && meter.name.pipeline !== pipeline) {
-      if (meter.name.pipeline === '') {
-        meter.name.pipeline = pipeline;
-      } else {
-        table.remove(meter);
-        meter = null;
-      }
-    }
+    // Requests that are rejected before their pipeline runs have no pipeline name.
+    if (meter !== null && pipeline !== '') meter.name.pipeline = pipeline;
     meter ??= table.create({ kind: 'route', unit: rule, part, from: listener, owner, pipeline }, sample.step);
     meter?.add(sample);
     return meter;

@@ -89,6 +89,20 @@ export class MeterTable {
       if (before.sibling === meter) before.sibling = meter.sibling;
   }
 
+  /** Takes the meters of a route out of the table, and returns the first of them. */
+  takeRoute(rule: string, pathIndex: number): TrafficMeter | null {
+    const first = this.find(rule, String(pathIndex));
+    if (first !== null) this.setFirst(first.name, null);
+    return first;
+  }
+
+  /** Puts meters from takeRoute() at a place that has none. */
+  putRoute(first: TrafficMeter, { rule, pathIndex }: { readonly rule: string; readonly pathIndex: number }): void {
+    for (let meter: TrafficMeter | null = first; meter !== null; meter = meter.sibling)
+      Object.assign(meter.name, { unit: rule, part: String(pathIndex) });
+    this.setFirst(first.name, first);
+  }
+
   noteDeleted(unit: string): void {
     const entry = this.entries.get(unit);
     if (entry !== undefined) entry.deletedAt = Math.floor(this.now());

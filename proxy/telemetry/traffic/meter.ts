@@ -35,8 +35,9 @@ export interface Sample {
 
 export interface MeterName {
   readonly kind: StatsKind;
-  readonly unit: string;
-  readonly part: string;
+  /** The unit and part of a route change if an edit moves the route (follow-routes.ts). */
+  unit: string;
+  part: string;
   /** The unit that its requests come from; '' for listeners and pipelines. */
   readonly from: string;
   /** Only set for routes, like `pipeline`; otherwise ''. */
@@ -58,6 +59,8 @@ export class TrafficMeter {
    * For a route: the counts by host of its last request. Most requests have the same host, and so need no lookup.
    */
   host: HostCounts | null = null;
+  /** For the first meter of a route that has been removed: a text that identifies the route, should it come back. */
+  removedRoute = '';
   /** The step of the last request, and its columns. */
   step: number;
   private requests = 0;

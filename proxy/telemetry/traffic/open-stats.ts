@@ -3,9 +3,11 @@
 import type { HostTraffic, HostTrafficQuery } from '#proxy/common/contract/reports/host-traffic.ts';
 import { type FullQuery, stepSeconds, type TrafficAnswer } from '#proxy/common/contract/reports/traffic.ts';
 import { addToCell, threadCell, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import type { CompiledRule } from '#proxy/router/rule.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import { answerTraffic } from './answer-traffic.ts';
 import { TrafficCounter } from './count-traffic.ts';
+import { followRoutes } from './follow-routes.ts';
 import { HostTrafficTable } from './host-traffic.ts';
 import { MeterTable, type MeterTableDeps } from './meter-table.ts';
 
@@ -14,6 +16,7 @@ export interface ThreadStats {
   readonly answer: (query: FullQuery) => Promise<TrafficAnswer>;
   readonly hostTraffic: (query: HostTrafficQuery) => HostTraffic[];
   readonly noteDeleted: (unit: string) => void;
+  readonly rulesChanged: (before: readonly CompiledRule[], after: readonly CompiledRule[]) => void;
 }
 
 export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
@@ -51,5 +54,6 @@ export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now
     answer: (query) => answerTraffic({ table, series }, query),
     hostTraffic: (query) => hosts.answer(query),
     noteDeleted: (unit) => table.noteDeleted(unit),
+    rulesChanged: (before, after) => followRoutes(table, before, after),
   };
 }
