@@ -4,7 +4,6 @@ import { fleetAnswerMs, maxPerProxy, maxShared } from '#operator/fleet/publish/a
 import { keptMs, maxKept } from '#operator/fleet/publish/sessions/departures.ts';
 import { maxPerUnit, maxUnits } from '#operator/control/recent-changes.ts';
 import { changeLimits } from '#operator/control/changes/change.ts';
-import { maxRoutesPerHost } from '#operator/control/changes/effects.ts';
 import { historyLimits } from '#operator/control/changes/history.ts';
 import { maxCountedHosts, maxStatsBytes } from '#proxy/telemetry/traffic/open-stats.ts';
 import { maxStatusCodes } from '#proxy/telemetry/traffic/period.ts';
@@ -49,7 +48,7 @@ export function statsLimitRows(size: (bytes: number) => string): (readonly [stri
     ],
     [
       'edited routes of one host that a verdict judges apart',
-      String(maxRoutesPerHost),
+      String(changeLimits.routesPerHost),
       'none',
       'only the whole host is judged',
     ],

@@ -105,5 +105,5 @@ function decide(rows: readonly ChangeRow[], { now, waitedMs, gap }: Moment): Omi
   if (gap !== null) return unknown(gap);
   if (newest === undefined) return unknown('no change was seen that affects the gateway and that you may read');
   if (open.some(({ verdict }) => verdict === 'unknown')) return unknown('a change could not be judged');
-  return { code: exitCodes.good, message: 'Errors did not rise.' };
+  return { code: exitCodes.good, message: 'Errors did not rise markedly.' };
 }

@@ -4,7 +4,6 @@
 //
 //   changed units ─▶ rules and owners that lead to them ─▶ routes by host, before and after ─▶ hosts that differ
 
-import { routeKeyOf } from '#proxy/common/contract/reports/host-traffic.ts';
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import { pipelinesOfPath, unitReferences } from '#proxy/common/contract/units/references.ts';
@@ -12,7 +11,6 @@ import type { AnyUnit, HostMatch, PathContent, Unit } from '#proxy/common/contra
 import { addAll, getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { CompileDelta, CompiledUnit } from '#operator/compile/result.ts';
-import type { ObjectKey } from '#operator/resources/object.ts';
 import { kindOfUnit, portOfListener } from '#proxy/common/contract/units/names.ts';
 
 export type UnitLookup = (name: string) => CompiledUnit | undefined;
@@ -43,14 +41,6 @@ export interface HostRoutes {
   readonly match: HostMatch | null;
   readonly before: Route[];
   readonly after: Route[];
-}
-
-export interface EditedRoute {
-  /** See `routeKeyOf`. */
-  readonly key: number;
-  /** The path or pattern as shown to users. */
-  readonly path: string;
-  readonly routedBy: readonly ObjectKey[];
 }
 
 type HostRule = Pick<HostRoutes, 'name' | 'match'> & Pick<Route, 'owner' | 'rule'>;
@@ -171,25 +161,12 @@ export function listenerPipelinesOf({ content }: Unit<'rule'>, lookup: UnitLooku
   return owner?.kind === 'owner' ? (owner.content.listenerFilters?.pipelines ?? null) : null;
 }
 
-/** The routes of a host that are new or do something else now. */
-export function editedRoutes({ before, after }: HostRoutes, changed: ReadonlySet<string>): EditedRoute[] {
-  const former = Map.groupBy(before, ({ path }) => routeKeyOf(path));
-  const edited = new Map<number, EditedRoute>();
-  for (const route of after) {
-    const { path, rule } = route;
-    const key = routeKeyOf(path);
-    if (former.get(key)?.some((old) => isSame(old, route, changed)) === true) continue;
-    const shown = (path.pathPrefix || path.path).replace(/\/$/, '') || path.pathRegexp || '/';
-    edited.set(key, { key, path: shown, routedBy: rule.origins });
-  }
-  return [...edited.values()];
-}
-
 function differs({ before, after }: HostRoutes, changed: ReadonlySet<string>): boolean {
   return before.length !== after.length || !after.every((route, index) => isSame(before[index], route, changed));
 }
 
-function isSame(old: Route | undefined, now: Route, changed: ReadonlySet<string>): boolean {
+/** Whether a route does what it did before. `changed`: the names of the changed units. */
+export function isSame(old: Route | undefined, now: Route, changed: ReadonlySet<string>): boolean {
   return (
     old !== undefined &&
     sameValue(old.path, now.path) &&
@@ -199,6 +176,8 @@ function isSame(old: Route | undefined, now: Route, changed: ReadonlySet<string>
   );
 }
 
+/** `rules` and `certifiers` change whenever a namespace joins or leaves a shared host, which edits no other route. */
 function sameSettings(a: Unit<'owner'>, b: Unit<'owner'>): boolean {
-  return a === b || sameValue({ ...a.content, rules: [] }, { ...b.content, rules: [] });
+  const members = { rules: [], certifiers: [] };
+  return a === b || sameValue({ ...a.content, ...members }, { ...b.content, ...members });
 }

@@ -14,6 +14,7 @@ import {
   type HostTraffic,
   noCounts,
 } from '#proxy/common/contract/reports/host-traffic.ts';
+import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { calmSpanOf, hasRisen, longestBurst, minRise, shareOf, type Span } from './timeline.ts';
 
 /** How far back the proxies count the traffic before a change. */
@@ -52,6 +53,12 @@ export class Baseline {
     const calm = calmSpanOf(this.steps);
     if (calm.seconds > 0 && this.beforeIncident === null) return calm;
     return this.shortlyBefore.requests === 0 ? null : { ...this.shortlyBefore, seconds: shortlySeconds };
+  }
+
+  /** The five minutes, from the first step with requests on. */
+  get wholeSpan(): Span {
+    const completeSteps = this.steps.findLastIndex(([requests]) => requests > 0) + 1;
+    return { ...this.fiveMinutes, seconds: (completeSteps + 1) * stepSeconds };
   }
 
   add({ before, shortlyBefore, steps }: HostTraffic): void {

@@ -20,6 +20,8 @@ export const changeLimits = {
   watchMs: 60_000,
   problemMs: 15 * 60_000,
   objects: 50,
+  /** If a host has more edited routes, or more removed ones, those are only watched as part of the host. */
+  routesPerHost: 16,
   /** After its verdict, a change keeps at most this many hosts, and this many blamed hosts and routes. */
   listedHosts: 20,
 } as const;
@@ -110,18 +112,20 @@ export class Change {
     } else this.omittedEdits++;
   }
 
-  /** Starts or restarts the watches of a host and its edited routes. Returns the new watches, which are at most `room`. */
+  /** Starts or restarts the watches of a host and its changed routes. Returns the new watches, which are at most `room`. */
   addHost(effect: HostEffect, room: number): HostWatch[] {
     if (this.watches.has(effect.name)) {
       for (const watch of this.watches.values())
         if (watch.effect.name === effect.name) watch.restart(effect, this.editedAt);
     } else this.hostCount++;
-    const wanted = [null, ...effect.routes].filter((route) => !this.watches.has(watchKey(effect, route)));
-    // Without room for all edited routes, only the whole host is watched.
+    const routes = [effect.edited, effect.removed].filter(({ length }) => length <= changeLimits.routesPerHost).flat();
+    const wanted = [null, ...routes].filter((route) => !this.watches.has(watchKey(effect, route)));
+    // Without room for all of those routes, only the whole host is watched.
     const started = wanted.length <= room ? wanted : wanted.filter((route) => route === null && room > 0);
     return started.map((route) => {
       const watch = new HostWatch(effect, route, this.editedAt);
       watch.host = this.watches.get(effect.name) ?? null;
+      watch.host?.routes.push(watch);
       this.watches.set(watchKey(effect, route), watch);
       this.active.add(watch);
       return watch;
@@ -146,7 +150,7 @@ export class Change {
     if (watch === undefined && (this.active.size > 0 ? age < changeLimits.watchMs : this.accepts(now))) return false;
     if (watch === undefined) {
       const watches = [...this.watches.values()];
-      this.summary = summaryOf(watches);
+      this.summary = summaryOf(watches.filter(({ route }) => route?.isRemoved !== true));
       this.unwatchedHosts = this.hostCount - countHosts(watches);
       const isComplete = !this.lacksProxies && !this.isUnexamined && this.unwatchedHosts === 0;
       this.verdict = this.summary?.outcome === 'good' && isComplete ? 'good' : 'unknown';
@@ -188,7 +192,7 @@ export class Change {
 
 /**
  * Chooses the host or route that decides the verdict. Those with too few requests do not prevent a good verdict, but any
- * other outcome than `good` does. If routes of a host are watched, the host's other traffic proves nothing.
+ * other outcome than `good` does. If edited routes of a host are watched, the host's other traffic proves nothing.
  */
 function summaryOf(watches: readonly HostWatch[]): Summary | null {
   const busiestFirst = watches.toSorted((a, b) => b.answered - a.answered);
@@ -196,14 +200,15 @@ function summaryOf(watches: readonly HostWatch[]): Summary | null {
   const byOutcome = Map.groupBy(busiestFirst, (watch) => {
     const outcome = watch.outcome();
     const isEvidence = !hostsWithRoutes.has(watch);
-    return isEvidence || (outcome !== 'good' && outcome !== 'tooFew') ? outcome : null;
+    const isOfOthers = outcome === 'unexplained' && watch.isOfOtherRoutes;
+    return isEvidence || (outcome !== 'good' && outcome !== 'tooFew' && !isOfOthers) ? outcome : null;
   });
   // One path of an Ingress or HTTPRoute can become two routes, of which one often has no requests.
   const namesOf = (outcome: HostOutcome): string[] =>
     (byOutcome.get(outcome) ?? []).flatMap(({ effect, route }) => (route === null ? [] : effect.name + route.path));
   const good = new Set(namesOf('good'));
   const quietRoutes = new Set(namesOf('tooFew').filter((name) => !good.has(name))).size;
-  for (const outcome of ['unexplained', 'unanswered', 'silent', 'failing', 'good', 'tooFew'] as const) {
+  for (const outcome of ['unexplained', 'stranded', 'unanswered', 'silent', 'failing', 'good', 'tooFew'] as const) {
     const [watch] = byOutcome.get(outcome) ?? [];
     if (watch !== undefined) return { outcome, watch, goodHosts: countHosts(byOutcome.get('good') ?? []), quietRoutes };
   }

@@ -10,18 +10,12 @@ import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
-import {
-  type AffectedHosts,
-  type EditedRoute,
-  editedRoutes,
-  type HostRoutes,
-  type Route,
-  type UnitVersions,
-} from './affected-hosts.ts';
+import { type AffectedHosts, type HostRoutes, type Route, type UnitVersions } from './affected-hosts.ts';
+import { type ChangedRoute, type ChangedRules, describeRoutes, editedRoutes, removedRoutes } from './changed-routes.ts';
 import type { Versions } from './edits.ts';
 import { isProtective, mayProtect } from './protections.ts';
 
-export interface HostEffect {
+export interface HostEffect extends ChangedRules {
   readonly name: string;
   readonly target: Pick<WatchedHost, 'host' | 'listeners' | 'owners'>;
   /** The objects that route the host, or did so before. */
@@ -30,8 +24,8 @@ export interface HostEffect {
   readonly editedBy: ReadonlyMap<string, ObjectKey>;
   /** The names of the endpoints units behind the host. */
   readonly endpoints: readonly string[];
-  /** The edited routes, which are judged apart from the host. Empty if routes were only removed, or are too many. */
-  readonly routes: readonly EditedRoute[];
+  /** The added and edited routes. */
+  readonly edited: readonly ChangedRoute[];
   /** Whether the edits touch a protection of this host, or remove one of its routes. */
   readonly isProtective: boolean;
 }
@@ -49,8 +43,6 @@ export interface Compiled {
   readonly delta: CompileDelta;
   readonly compiler: Pick<Compiler, 'units' | 'formerUnit' | 'diagnostics'>;
 }
-
-export const maxRoutesPerHost = 16;
 
 const backendFaults: ReadonlySet<string> = new Set(['ServiceNotFound', 'ServicePortNotFound', 'PipelineNotFound']);
 
@@ -99,8 +91,12 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
       return isPlain && errors.length > 0 && errors.every(isBackendFault);
     };
     const protects = omitted > 0 || isProtective(host, units, hasWrongBackend);
-    const editedOnes = editedRoutes(host, units.changed);
+    const [editedOnes, removedOnes] = [editedRoutes(host, units.changed), removedRoutes(host)];
+    const editedByAny = new Set(blamed.map(([unit]) => unit));
     for (const [effect, own] of Map.groupBy(blamed, ([, object]) => effectOf(object))) {
+      const editedBy = new Map(own.map(([unit, { kind, namespace, name }]) => [unit, { kind, namespace, name }]));
+      const isOwn = (route: Route): boolean => concerns(route, { editedBy, editedByAny }, units);
+      const ownEdited = editedOnes.filter(isOwn);
       for (const [, object] of own) effect.edited.add(object);
       effect.isProtective ||= protects;
       effect.omittedHosts = omitted;
@@ -109,8 +105,10 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
         target: targetOf(host, routes),
         routedBy,
         isProtective: protects,
-        routes: editedOnes.length > maxRoutesPerHost ? [] : editedOnes,
-        editedBy: new Map(own.map(([unit, { kind, namespace, name }]) => [unit, { kind, namespace, name }])),
+        edited: describeRoutes(ownEdited, false),
+        removed: describeRoutes(removedOnes.filter(isOwn), true),
+        editedRules: new Set(ownEdited.map(({ rule }) => rule.name)),
+        editedBy,
         endpoints: [...new Set(host.after.flatMap((route) => route.units))].filter(
           (name) => kindOfUnit(name) === 'endpoints',
         ),
@@ -125,6 +123,22 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
     for (const object of editsOf(name)) effectOf(object).isProtective = true;
   }
   return effects;
+}
+
+/**
+ * Whether the edits of one namespace concern a changed route. One compile can cover the edits of several namespaces.
+ * A team that changes a certificate of a shared host, or thereby opens the HTTPS port, only concerns its own routes.
+ */
+function concerns(
+  { rule, units }: Route,
+  { editedBy, editedByAny }: Pick<HostEffect, 'editedBy'> & { readonly editedByAny: ReadonlySet<string> },
+  { changed }: UnitVersions,
+): boolean {
+  const differing = [rule.name, ...units].filter((name) => changed.has(name) && kindOfUnit(name) !== 'certificate');
+  if (differing.some((name) => editedBy.has(name))) return true;
+  if (differing.some((name) => kindOfUnit(name) !== 'listener'))
+    return !differing.some((name) => editedByAny.has(name));
+  return [...editedBy.values()].some(({ namespace }) => namespace === rule.origins[0]?.namespace);
 }
 
 function isBackendFault({ code, path }: Diagnostic): boolean {

@@ -23,6 +23,7 @@ import { keyOf, type ObjectKey, parseKey } from '#operator/resources/object.ts';
 import { RecentChanges } from '../recent-changes.ts';
 import { AffectedHosts } from './affected-hosts.ts';
 import { Change, changeLimits } from './change.ts';
+import { mayInherit } from './changed-routes.ts';
 import type { Versions } from './edits.ts';
 import { type Effect, effectsOf, type HostEffect } from './effects.ts';
 import { type HostWatch, watchKey } from './host-watch.ts';
@@ -185,21 +186,29 @@ export class ChangeHistory implements Disposable {
 
   /**
    * Earlier changes stop watching what `change` affects, so that they are not blamed for its errors. They go on watching
-   * their own routes if `change` only edits other routes of the host. A very recent change of another namespace keeps all
-   * its watches, because either change may be the cause.
+   * a route unless `change` edits that route or leaves it the requests of a removed route. A change of another namespace
+   * only ends the watch of a host with that of its last route, and ends none if it comes so soon that either change may
+   * be the cause.
    */
   private takeOverWatches(change: Change, hosts: readonly HostEffect[]): void {
-    const routesByHost = new Map(hosts.map(({ name, routes }) => [name, routes]));
-    const isAffected = ({ effect, route }: HostWatch): boolean => {
-      const routes = routesByHost.get(effect.name);
-      if (routes === undefined) return false;
-      return route === null || routes.length === 0 || routes.some(({ key }) => key === route.key);
-    };
+    const effects = new Map(hosts.map((effect) => [effect.name, effect]));
     for (const earlier of this.changes) {
       if (earlier.verdict !== 'watching' || earlier === change) continue;
-      if (earlier.namespace !== change.namespace && change.editedAt - earlier.editedAt <= changeLimits.groupMs)
-        continue;
-      for (const watch of earlier.active) if (isAffected(watch)) earlier.active.delete(watch);
+      const isNeighbour = earlier.namespace !== change.namespace;
+      if (isNeighbour && change.editedAt - earlier.editedAt <= changeLimits.groupMs) continue;
+      for (const watch of earlier.active) {
+        const { route } = watch;
+        const later = effects.get(watch.effect.name);
+        if (later === undefined) continue;
+        const takesRoute =
+          route !== null &&
+          (later.edited.some(({ key }) => key === route.key) || mayInherit(route.start, later.removed));
+        // A change without any changed route has reordered the routes, and so concerns them all.
+        const takesHost = !isNeighbour && (route === null || later.edited.length + later.removed.length === 0);
+        if (takesRoute || takesHost) earlier.active.delete(watch);
+        if (takesRoute && watch.host?.routes.every((one) => !earlier.active.has(one)) === true)
+          earlier.active.delete(watch.host);
+      }
     }
   }
 
@@ -274,9 +283,11 @@ export class ChangeHistory implements Disposable {
     const input = { number: ++this.questions, watches: watches.map(([, watch]) => watch.question(now)) };
     const { answers, missing } = readAnswers(await this.deps.askFleet(hostTrafficQuestion, input), hostTrafficAnswer);
     const sums = sumHostTraffic(answers.flatMap((answer) => (isOlder(answer) ? [] : answer.value.hosts)));
-    for (const [change, watch] of watches) {
-      if (change.active.has(watch)) watch.take(sums.get(watch.id) ?? noTraffic(watch.id), now, change.isProtective);
-    }
+    const active = watches.filter(([change, watch]) => change.active.has(watch));
+    for (const [, watch] of active) watch.take(sums.get(watch.id) ?? noTraffic(watch.id), now);
+    // A host is judged by the counts of its routes too, so all watches take their counts first.
+    const units = this.deps.compiler.units();
+    for (const [change, watch] of active) watch.judge(change.isProtective, (name) => units.get(name));
     const hasOlderProxy = answers.some(isOlder) || missing.some(({ proxy }) => isOlder(proxy));
     const isIncomplete = hasOlderProxy || missing.length > 0 || answers.some(({ value }) => value.isPartial);
     for (const { questions } of new Set(watches.map(([change]) => change))) {

@@ -1,8 +1,9 @@
-// Judges the traffic of one host after a change, or of one edited route of that host, using the counts that the proxies
+// Judges the traffic of one host after a change, or of one changed route of that host, using the counts that the proxies
 // report each second.
 //
 // The change is blamed if errors have risen from the first seconds on, and have lasted longer than the usual bursts. A
 // total failure is blamed at once. Backends also fail by themselves, which is the more likely cause of a later rise.
+// The watch of a removed route is never blamed. It tells the watch of its host how many requests the route has had.
 
 import { randomUUID } from 'node:crypto';
 import {
@@ -14,17 +15,29 @@ import {
   noCounts,
   type WatchedHost,
 } from '#proxy/common/contract/reports/host-traffic.ts';
-import type { EditedRoute } from './affected-hosts.ts';
+import type { UnitLookup } from './affected-hosts.ts';
+import { explainsErrors, mayStrandClients } from './attribution.ts';
 import { Baseline, baselineMs, shortlySeconds } from './baseline.ts';
+import type { ChangedRoute } from './changed-routes.ts';
 import type { HostEffect } from './effects.ts';
-import { courseOf, hasLostSuccesses, hasRisen, minRise, shareOf, sumOf, type Timeline } from './timeline.ts';
+import {
+  courseOf,
+  hasLostSuccesses,
+  hasRisen,
+  isSpread,
+  minRise,
+  shareOf,
+  type Span,
+  sumOf,
+  type Timeline,
+} from './timeline.ts';
 
 /**
  * `failing`: nearly all requests fail, as they did before. `unexplained`: errors rose, but too late, too briefly or with
  * too little evidence to blame the change. `unanswered`: requests hang, or their clients give up. `silent`: the requests
- * stopped arriving.
+ * stopped arriving. `stranded`: the clients of a removed route may be among those that get errors.
  */
-export type HostOutcome = 'good' | 'tooFew' | 'failing' | 'unexplained' | 'unanswered' | 'silent';
+export type HostOutcome = 'good' | 'tooFew' | 'failing' | 'unexplained' | 'unanswered' | 'silent' | 'stranded';
 
 export const thresholds = {
   /** With fewer requests that were answered without a cache, a host or route is never called good. */
@@ -40,9 +53,11 @@ export const thresholds = {
   maxLastingSeconds: 50,
   /** A host has recovered once its error rate has been back at the former level for this long. */
   recoverySeconds: 3,
+  /** Successes that stay away for longer than this are no longer taken for a lull. */
+  lullSeconds: 20,
 } as const;
 
-export function watchKey({ name }: HostEffect, route: EditedRoute | null): string {
+export function watchKey({ name }: HostEffect, route: ChangedRoute | null): string {
   return route === null ? name : `${name} ${route.key}`;
 }
 
@@ -50,7 +65,7 @@ export class HostWatch {
   readonly id = randomUUID();
   effect: HostEffect;
   /** Null if the whole host is watched. */
-  readonly route: EditedRoute | null;
+  route: ChangedRoute | null;
   /** The counts since the last edit. They stop changing once the change is blamed. */
   after = noCounts();
   causes: readonly ErrorCause[] = [];
@@ -61,6 +76,10 @@ export class HostWatch {
   readonly baseline = new Baseline();
   /** For a route: the watch of its host, whose greater number of requests shows bursts more clearly. */
   host: HostWatch | null = null;
+  /** For a host: the watches of its changed routes. */
+  readonly routes: HostWatch[] = [];
+  /** For a host: its errors mostly arise in routes that the change does not concern. */
+  isOfOtherRoutes = false;
   private readonly startedAt: number;
   private askedAt: number;
   /** The counts of each second since `startedAt`. Only the seconds from `firstSecond` on are judged. */
@@ -68,7 +87,7 @@ export class HostWatch {
   private firstSecond: number = thresholds.applySeconds;
 
   /** Times are monotonic milliseconds. */
-  constructor(effect: HostEffect, route: EditedRoute | null, now: number) {
+  constructor(effect: HostEffect, route: ChangedRoute | null, now: number) {
     this.effect = effect;
     this.route = route;
     this.startedAt = this.askedAt = now;
@@ -83,7 +102,7 @@ export class HostWatch {
     return this.seconds.slice(this.firstSecond);
   }
 
-  private get judgedSeconds(): number {
+  get judgedSeconds(): number {
     return (this.askedAt - this.startedAt) / 1000 - this.firstSecond;
   }
 
@@ -112,7 +131,20 @@ export class HostWatch {
   restart(effect: HostEffect, now: number): void {
     // The new entries appear twice, so that they both come first and overwrite the old values.
     const editedBy = new Map([...effect.editedBy, ...this.effect.editedBy, ...effect.editedBy]);
-    this.effect = { ...effect, editedBy, isProtective: effect.isProtective || this.effect.isProtective };
+    const { edited, removed, editedRules, isProtective } = this.effect;
+    // A route may have been removed and added again, or edited and then removed. Its latest state counts.
+    const routes = new Map(
+      [...edited, ...removed, ...effect.edited, ...effect.removed].map((route) => [route.key, route]),
+    );
+    if (this.route !== null) this.route = routes.get(this.route.key) ?? this.route;
+    this.effect = {
+      ...effect,
+      editedBy,
+      edited: [...routes.values()].filter(({ isRemoved }) => !isRemoved),
+      removed: [...routes.values()].filter(({ isRemoved }) => isRemoved),
+      editedRules: new Set([...editedRules, ...effect.editedRules]),
+      isProtective: isProtective || effect.isProtective,
+    };
     this.firstSecond = Math.round((now - this.startedAt) / 1000) + thresholds.applySeconds;
     this.after = noCounts();
     this.causes = [];
@@ -121,26 +153,31 @@ export class HostWatch {
   /** Frees what only an active watch needs. */
   close(): void {
     this.seconds = [];
+    this.routes.length = 0;
+    this.effect = { ...this.effect, edited: [], removed: [], editedRules: new Set() };
     this.baseline.close();
   }
 
-  /**
-   * Adds the traffic that the proxies reported when asked at `askedAt`. `isProtective` says whether the change touches
-   * a protection of any host.
-   */
-  take(traffic: HostTraffic, askedAt: number, isProtective: boolean): void {
+  /** Adds the traffic that the proxies reported when asked at `askedAt`. */
+  take(traffic: HostTraffic, askedAt: number): void {
     this.askedAt = Math.max(this.askedAt, askedAt);
     for (const [second, counts] of traffic.seconds) {
       while (this.seconds.length <= second) this.seconds.push(noCounts());
       addCounts(this.seconds[second] as Counts, counts);
     }
+    if (this.isBlamed) return;
+    this.baseline.add(traffic);
+    this.after = sumOf(this.timeline);
+    if (this.after.requests > 0) this.causes = mergeCauses(this.causes, traffic.causes);
+  }
+
+  /** `isProtective` says whether the change touches a protection of any host. */
+  judge(isProtective: boolean, lookup: UnitLookup): void {
+    if (this.route?.isRemoved === true) return;
+    if (this.route === null && !this.isBlamed) this.isOfOtherRoutes = !explainsErrors(this, lookup);
+    if (this.isOfOtherRoutes) return;
     const { timeline } = this;
     const after = sumOf(timeline);
-    if (!this.isBlamed) {
-      this.baseline.add(traffic);
-      this.after = after;
-      if (after.requests > 0) this.causes = mergeCauses(this.causes, traffic.causes);
-    }
     if (!this.isLasting && hasRisen(this.before, after)) this.judgeRise(timeline, after, isProtective);
     if (this.isBlamed) this.hasRecovered = this.isBackToNormal(timeline);
   }
@@ -162,7 +199,10 @@ export class HostWatch {
     const usualShare = shareOf({ errors: usual.errors + usual.abandoned, requests: usual.requests - usual.cached });
     // Two standard deviations of the number of errors at the usual rate.
     const chance = 2 * Math.sqrt(calls * usualShare * (1 - usualShare));
-    if (doubtful >= (hasEnough ? 1 : 3) && doubtful - usualShare * calls >= Math.max(minRise * calls, chance))
+    const extra = doubtful - usualShare * calls;
+    // If other errors have become fewer, they can hide those of a removed route, so a fall of the total clears nothing.
+    if (this.route === null && doubtful > 0 && mayStrandClients(this, Math.max(0, extra) + chance)) return 'stranded';
+    if (doubtful >= (hasEnough ? 1 : 3) && extra >= Math.max(minRise * calls, chance))
       return unanswered > after.errors ? 'unanswered' : 'unexplained';
     if (!hasEnough) return 'tooFew';
     return doubtful >= thresholds.totalShare * calls ? 'failing' : 'good';
@@ -177,7 +217,7 @@ export class HostWatch {
     const isOwnRefusal = isProtective && Boolean(cause?.filter) && this.effect.editedBy.has(cause?.pipeline ?? '');
     const { onset, lasted } = courseOf(timeline, shareOf(before));
     const isLate = onset + thresholds.applySeconds > thresholds.onsetSeconds;
-    if (!isOwnRefusal && (isLate || (cause?.isRefusal === true && !this.replacesSuccesses(after)))) return;
+    if (!isOwnRefusal && (isLate || (isRefusal(cause) && !this.replacesSuccesses(timeline, after)))) return;
     const { beforeIncident, burstSeconds } = this.baseline;
     // The errors of an earlier bad change do not count as a usual burst.
     const burst = beforeIncident === null ? Math.max(burstSeconds, this.host?.baseline.burstSeconds ?? 0) : 0;
@@ -185,12 +225,26 @@ export class HostWatch {
     this.isBlamed ||= this.isLasting || shareOf(after) >= thresholds.totalShare;
   }
 
-  /** Any client can add refused requests, so refusals only count if they take the place of successes. */
-  private replacesSuccesses(after: Counts): boolean {
-    const before = this.baseline.calmSpan;
-    if (before === null) return true;
+  /**
+   * Any client can add refused requests, so refusals only count if they take the place of successes. Other visitors may
+   * merely pause, so the refusals must also be more than those of one page with missing images.
+   */
+  private replacesSuccesses(timeline: Timeline, after: Counts): boolean {
+    const { judgedSeconds, baseline } = this;
+    const isTotal = shareOf(after) >= thresholds.totalShare;
+    // The requests that a removed route leaves without any route are the change's doing, however few they are.
+    const mayBeOnePage = !isSpread(timeline, judgedSeconds) || (!isTotal && after.errors < thresholds.minRequests);
+    if (mayBeOnePage && this.causes[0]?.error !== 'NoRoute') return false;
+    const { calmSpan, wholeSpan } = baseline;
+    if (calmSpan === null) return true;
     const extraErrors = after.errors - shareOf(this.before) * after.requests;
-    return hasLostSuccesses(before, { ...after, seconds: this.judgedSeconds }, extraErrors);
+    const lostSince = (before: Span): boolean =>
+      hasLostSuccesses(before, { ...after, seconds: judgedSeconds }, extraErrors);
+    if (lostSince(calmSpan)) return true;
+    // A lull just before the change leaves too few successes to lose. So if nearly all requests have been refused for a
+    // while, the mean of the five minutes counts too. That is not enough after a removal, which people make on purpose.
+    const isRemoval = this.route === null && this.effect.removed.length > 0;
+    return isTotal && !isRemoval && judgedSeconds >= thresholds.lullSeconds && lostSince(wholeSpan);
   }
 
   /** Looks at the latest seconds in which nearly all requests have their response. */
@@ -206,6 +260,11 @@ export class HostWatch {
     }
     return false;
   }
+}
+
+/** Any client can make a backend answer 501, by a method that the backend does not know. */
+function isRefusal(cause: ErrorCause | undefined): boolean {
+  return cause?.isRefusal === true || cause?.status === 501;
 }
 
 function isLimitReached({ status, filter }: ErrorCause): boolean {

@@ -72,6 +72,12 @@ export function courseOf(timeline: Timeline, usual: number): Course {
   return { onset, lasted: raised.length >= 3 && seconds >= 4 * quiet ? seconds : 0 };
 }
 
+/** Whether errors occur in at least three different seconds, and over at least half of the `seconds` that have passed. */
+export function isSpread(timeline: Timeline, seconds: number): boolean {
+  const failing = timeline.flatMap(({ errors }, second) => (errors > 0 ? [second] : []));
+  return failing.length >= 3 && (failing.at(-1) ?? 0) - (failing[0] ?? 0) + 1 >= seconds / 2;
+}
+
 /** The length of the longest run of steps whose errors stand out from those of the other steps, in seconds. */
 export function longestBurst(steps: Steps): number {
   const all = spanOf(steps);

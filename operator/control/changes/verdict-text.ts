@@ -72,8 +72,12 @@ function badText(change: Change, { watch, edit, endpointsOf, moreHosts }: Blame,
   const services = endpointsOf.map((one) =>
     mayRead(one) && one.namespace === change.namespace ? titleOf(one) : 'a backend',
   );
+  // The rate before the change covers all errors, so the sentence compares it with the rate of all errors.
+  const total = share.startsWith(percent(after))
+    ? ''
+    : `, and ${percent(after)} ${change.isProblem ? 'get' : 'got'} an error of any kind`;
   const sentences = [
-    `${opening}, ${symptomOf(cause, { share, filter, isPast: !change.isProblem })}; before, ${percent(before)}.`,
+    `${opening}, ${symptomOf(cause, { share, filter, isPast: !change.isProblem })}${total}; before, ${percent(before)}.`,
     moreHosts > 0 && `Errors also rose on ${counted(moreHosts, 'other host')}.`,
     services.length > 0 &&
       `The endpoints of ${someOf([...new Set(services)], 3).join(', ')} changed at the same time, and may be the cause.`,
@@ -107,15 +111,18 @@ function summaryText({ hostCount }: Change, summary: Summary, host: string): str
   ].join(' and ');
   const busiest = `the busiest ${watch.route === null ? 'host' : 'edited route'}`;
   const cached = after.cached === 0 ? '' : ' Responses from a cache do not count.';
+  const hasRisen = shareOf(after) > shareOf(before) && percent(after) !== percent(before);
   switch (outcome) {
     case 'good':
-      return `Errors did not rise: ${figures}${skipped === '' ? '' : ` Not judged, for too few counted requests: ${skipped}.`}`;
+      return `${hasRisen ? 'Errors rose too little to count' : 'Errors did not rise'}: ${figures}${skipped === '' ? '' : ` Not judged, for too few counted requests: ${skipped}.`}`;
     case 'tooFew':
       return `There were too few requests to judge the change: ${watch.answered} on ${busiest}, and ${thresholds.minRequests} are needed.${cached}`;
     case 'failing':
       return `The change cannot be judged, because the requests already failed: ${figures}`;
     case 'unexplained':
       return `It is not certain that the change caused the errors: ${figures}${cached}`;
+    case 'stranded':
+      return `A removed route had clients, and they may be among those that get errors: ${figures}`;
     case 'unanswered':
       return `The change cannot be judged, because ${percent({ ...after, errors: after.abandoned + after.open })} of ${host} got no response: the requests are still waiting, or their clients gave up.`;
     case 'silent':

@@ -11,6 +11,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
 import { BegunRequest, judgedGateway } from '#test/support/harness/judged-gateway.ts';
+import { randomOf } from '#test/support/random.ts';
 
 const responseHeaders = new HeaderList();
 const kinds = {
@@ -35,17 +36,6 @@ type Planned = readonly [kind: keyof typeof kinds, seconds: number];
 type Outage = (usual: Planned, random: () => number) => Planned;
 
 const prefixes = ['/', '/api', '/pay'];
-
-/** Mulberry32. */
-function randomOf(seed: number): () => number {
-  let state = Math.imul(seed, 0x9e3779b1);
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let bits = Math.imul(state ^ (state >>> 15), state | 1);
-    bits ^= bits + Math.imul(bits ^ (bits >>> 7), bits | 61);
-    return ((bits ^ (bits >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
 
 /** The traffic of one host. */
 function habitsOf(random: () => number) {
@@ -96,6 +86,15 @@ function habitsOf(random: () => number) {
   };
 }
 
+/** The last two percentages of a verdict are the rates of all errors after and before the change. */
+function expectTextToAgree(text: string): void {
+  const [after = 0, before = 0] = Array.from(text.matchAll(/([\d.]+) %/g), ([, value]) => Number(value)).slice(-2);
+  const hasBoth = text.includes('; before, ');
+  const claimsRise = /^(Since|After|Errors rose)/.test(text);
+  if (hasBoth && (claimsRise || text.startsWith('Errors did not rise')))
+    expect({ text, hasRisen: after > before }).toEqual({ text, hasRisen: claimsRise });
+}
+
 async function hostOf(seed: number) {
   const random = randomOf(seed);
   const backends = Object.fromEntries(prefixes.map((prefix) => [prefix, 'app']));
@@ -133,6 +132,7 @@ async function hostOf(seed: number) {
     await run(65 + Math.floor(10 * random()), (prefix, usual) =>
       outage !== undefined && edited.includes(prefix) ? outage(usual, random) : usual,
     );
+    expectTextToAgree(text());
     return { code: (await result).code, text: `seed ${seed}: ${text()}` };
   };
 }

@@ -94,13 +94,15 @@ export function judgedGateway(...initial: Fields[]) {
   const latest = (): Change => history.list()[0] as Change;
   /** A request to shop.example that the route with this prefix serves. */
   const request = (prefix: string, more: Partial<RequestRecord> = {}): RequestRecord => {
-    const paths = [...compiler.units().values()].flatMap(({ unit }) =>
-      unit.kind === 'rule' ? unit.content.paths : [],
+    const routes = [...compiler.units().values()].flatMap(({ unit }) =>
+      unit.kind === 'rule' ? unit.content.paths.map((path) => ({ rule: unit.name, path })) : [],
     );
-    const path = paths.find(({ pathPrefix }) => pathPrefix.replace(/(?<=.)\/$/, '') === prefix);
+    const { rule = '', path } = routes.find((route) => route.path.pathPrefix.replace(/(?<=.)\/$/, '') === prefix) ?? {};
     return requestTo('shop', {
       ...on,
-      path: path === undefined ? null : ({ key: routeKeyOf(path) } as RecordedPath),
+      ...(path === undefined
+        ? { path: null }
+        : { rule, pipeline: path.pipeline ?? '', path: { key: routeKeyOf(path) } as RecordedPath }),
       ...more,
     });
   };
