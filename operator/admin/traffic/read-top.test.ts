@@ -13,6 +13,7 @@ import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
+import { randomOf } from '#test/support/random.ts';
 import type { Problem } from './page.ts';
 import { readTop } from './read-top.ts';
 import { RecentChanges } from '#operator/control/recent-changes.ts';
@@ -81,6 +82,13 @@ function gateway(states: object = {}) {
         clock.advance(1_000);
       }
     },
+    /** Calls `second` once for each second. It returns the requests of that second. */
+    play: (seconds: number, second: (at: number) => RequestRecord[]): void => {
+      for (let at = 0; at < seconds; at++) {
+        for (const record of second(at)) counter.done(record);
+        clock.advance(1_000);
+      }
+    },
     changeEndpoints: () =>
       changes.published({ ...initial, upserts: initial.upserts.filter(({ unit }) => unit.kind === 'endpoints') }),
     problems: async (query = {}): Promise<Problem[]> => {
@@ -93,6 +101,39 @@ function gateway(states: object = {}) {
 
 /** Within the two steps that the history can resolve. */
 const about = (seconds: number): unknown => expect.toSatisfy((found: number) => Math.abs(found - seconds) <= 30);
+
+describe('top on a quiet site', () => {
+  it('lists a problem in fewer than 2 % of looks if nothing changes', async () => {
+    const { play, problems } = gateway();
+    const random = randomOf(1);
+    // Visits of one to ten requests. The durations are log-normal, with a median of 100 ms and a P99 of a second.
+    const durationMs = () => 100 * Math.exp(Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random()));
+    const visit = () =>
+      Array.from({ length: 1 + 10 * random() ** 2 }, () =>
+        call(1, { durationMs: durationMs(), status: random() < 0.1 ? 404 : 200 }),
+      );
+    const found: Problem[] = [];
+    for (let look = 0; look < 200; look++) {
+      play(120, () => (random() < 0.05 ? visit() : []));
+      found.push(...(await problems()));
+    }
+    expect(found.slice(3)).toEqual([]);
+  });
+
+  it.each([
+    { kind: 'slower', change: { durationMs: 400 }, seconds: 110 },
+    { kind: 'refusing', change: { status: 404 }, seconds: 110 },
+    { kind: 'slow', change: { durationMs: 2000 }, seconds: 30, isNew: true },
+  ])('says $kind once there are enough requests', async ({ kind, change, seconds, isNew }) => {
+    const { play, problems } = gateway();
+    const everyFifthSecond = (more: object) => (at: number) => (at % 5 === 0 ? [call(1, more)] : []);
+    if (isNew !== true) play(600, everyFifthSecond({}));
+    play(10, everyFifthSecond(change));
+    expect(await problems()).toEqual([]);
+    play(seconds, everyFifthSecond(change));
+    expect(await problems()).toMatchObject([{ kind }]);
+  });
+});
 
 describe('top', () => {
   it('finds nothing in steady traffic, even if it is uneven or has many 404', async () => {

@@ -3,6 +3,7 @@
 
 import type { TrafficStats, HistoryPoint, Rate } from './stats.ts';
 import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
+import { hasRisen, shareOf } from '#operator/control/changes/timeline.ts';
 import { amount, duration, percent } from './amounts.ts';
 import type { Problem } from './page.ts';
 
@@ -15,6 +16,8 @@ export interface Symptom extends Pick<Problem, 'kind' | 'symptom' | 'since' | 'u
 const quietSteps = 60 / stepSeconds;
 /** A few slow or refused requests are not a trend. */
 const minRequests = 5;
+/** A mean or a share says little about fewer requests than this. Both sides of a comparison need as many. */
+const minSample = 20;
 const slower = { factor: 3, byMs: 50 };
 const slowMedianMs = 1_000;
 const refusing = { factor: 4, share: 0.2 };
@@ -63,19 +66,16 @@ function recovered({ history }: TrafficStats): Symptom | null {
 
 function slowerThanUsual(route: TrafficStats): Symptom | null {
   const { history, latency } = route;
-  const usualMs = Math.min(
-    usual(history, ({ meanMs }) => meanMs ?? 0),
-    meanBeforeHistory(route),
-  );
-  const limit = Math.max(usualMs * slower.factor, usualMs + slower.byMs);
-  const found = ongoing(history, ({ meanMs }) => (meanMs ?? 0) >= limit);
-  if (found === null) return null;
-  const recent = found.points.slice(0, quietSteps);
-  const requests = sumOf(recent, 'requests');
-  const meanMs = timeOf(recent) / requests;
+  const rise = ongoingRise(history, {
+    valueOf: (points) => timeOf(points) / sumOf(points, 'requests'),
+    limitOf: (usualMs) => Math.max(usualMs * slower.factor, usualMs + slower.byMs),
+    beforeHistory: meanBeforeHistory(route),
+  });
+  if (rise === null) return null;
+  const { value, usual, recent, since } = rise;
   const tail = latency === null ? '' : ` (p99 ${duration(latency.p99)})`;
-  const symptom = `requests take ${duration(meanMs)} on average${tail}, up from ${duration(usualMs)}`;
-  return { kind: 'slower', symptom, since: found.since, until: null, weight: requests * (meanMs - usualMs) };
+  const symptom = `requests take ${duration(value)} on average${tail}, up from ${duration(usual)}`;
+  return { kind: 'slower', symptom, since, until: null, weight: sumOf(recent, 'requests') * (value - usual) };
 }
 
 /** Reveals a slowdown that is older than the history. Infinity if there were too few requests before it. */
@@ -86,8 +86,10 @@ function meanBeforeHistory({ history, totals }: TrafficStats): number {
   return Math.max(0, totals.durationMs - timeOf(history)) / requests;
 }
 
-function slow({ rates: { m1 }, history, latency }: TrafficStats): Symptom | null {
-  if (latency === null || latency.p50 < slowMedianMs) return null;
+function slow({ rates: { m1 }, history, latency, codes }: TrafficStats): Symptom | null {
+  // The codes count the same requests as the percentiles.
+  const requests = Object.values(codes).reduce((sum, count) => sum + count, 0);
+  if (latency === null || latency.p50 < slowMedianMs || requests < minRequests) return null;
   const found = incident(history, ({ meanMs }) => (meanMs ?? 0) >= slowMedianMs / 2);
   if (found === null || m1.requests === 0) return null;
   const symptom = `half of the requests take ${duration(latency.p50)} or more (p99 ${duration(latency.p99)})`;
@@ -95,18 +97,22 @@ function slow({ rates: { m1 }, history, latency }: TrafficStats): Symptom | null
 }
 
 export function refusingMore({ history, codes }: TrafficStats): Symptom | null {
-  const share = ({ errors, failures, requests }: Rate): number => (errors - failures) / requests;
-  const usualShare = usual(history, share);
-  const found = ongoing(history, (point) => share(point) >= Math.max(refusing.share, usualShare * refusing.factor));
-  if (found === null) return null;
-  const recent = found.points.slice(0, quietSteps);
-  const refused = sumOf(recent, 'errors') - sumOf(recent, 'failures');
-  if (refused < minRequests) return null;
-  const now = percent(refused, sumOf(recent, 'requests'));
+  const rise = ongoingRise(history, {
+    valueOf: (points) => shareOf(refusalsOf(points)),
+    limitOf: (usualShare) => Math.max(refusing.share, usualShare * refusing.factor),
+    beforeHistory: Infinity,
+  });
+  if (rise === null || !hasRisen(refusalsOf(rise.before), refusalsOf(rise.recent))) return null;
+  const now = percent(rise.value, 1);
   const symptom = clientsLeave({ codes })
     ? `clients give up on ${now} of the requests`
-    : `${now} of the requests end${withCodes(codes, 4) || ' without a response'}, up from ${percent(usualShare, 1)}`;
-  return { kind: 'refusing', symptom, since: found.since, until: null, weight: refused };
+    : `${now} of the requests end${withCodes(codes, 4) || ' without a response'}, up from ${percent(rise.usual, 1)}`;
+  return { kind: 'refusing', symptom, since: rise.since, until: null, weight: refusalsOf(rise.recent).errors };
+}
+
+/** The requests, with only the refused ones as errors. */
+function refusalsOf(points: readonly HistoryPoint[]): { requests: number; errors: number } {
+  return { requests: sumOf(points, 'requests'), errors: sumOf(points, 'errors') - sumOf(points, 'failures') };
 }
 
 interface Incident {
@@ -136,19 +142,58 @@ function incident(
   return { since: oldest.secondsAgo + stepSeconds, until: newest.secondsAgo, points };
 }
 
-/** An incident in the last two steps that has enough requests to be significant. */
-function ongoing(history: readonly HistoryPoint[], isBad: (point: HistoryPoint) => boolean): Incident | null {
-  const found = incident(history, isBad, 2);
-  return found !== null && sumOf(found.points, 'requests') >= minRequests ? found : null;
+/** A figure of a route, such as its mean latency. */
+interface Measure {
+  readonly valueOf: (points: readonly HistoryPoint[]) => number;
+  /** The value from which the figure counts as raised. */
+  readonly limitOf: (usual: number) => number;
+  /** The value before the history began. Infinity if it is unknown. */
+  readonly beforeHistory: number;
 }
 
-/** The lowest decile of the steps with requests, which holds even if an incident fills most of the history. */
-function usual(history: readonly HistoryPoint[], valueOf: (point: HistoryPoint) => number): number {
-  const values = history
-    .filter(({ requests }) => requests > 0)
-    .map(valueOf)
-    .toSorted((a, b) => a - b);
-  return values[Math.floor(values.length / 10)] ?? 0;
+interface Rise extends Pick<Incident, 'since'> {
+  /** The last minute of the incident, or more if that is needed for a sample, and its value. */
+  readonly recent: readonly HistoryPoint[];
+  readonly value: number;
+  /** The steps before the incident, and their usual value. */
+  readonly before: readonly HistoryPoint[];
+  readonly usual: number;
+}
+
+/** A rise that reaches into the last two steps, if there are enough requests both during the rise and before it. */
+function ongoingRise(history: readonly HistoryPoint[], { valueOf, limitOf, beforeHistory }: Measure): Rise | null {
+  const quantile = (points: readonly HistoryPoint[], share: number): number => {
+    const values = samplesOf(points)
+      .map(valueOf)
+      .toSorted((a, b) => a - b);
+    return Math.min(values[Math.floor((values.length - 1) * share)] ?? Infinity, beforeHistory);
+  };
+  // The lowest decile finds the start of an incident even if the incident fills most of the history. That decile is too
+  // low to judge by, so the incident is then compared with the median of the time before.
+  const suspicious = limitOf(quantile(history, 0.1));
+  const found = incident(history, (point) => valueOf([point]) >= suspicious, 2);
+  if (found === null || sumOf(found.points, 'requests') < minRequests) return null;
+  const before = history.filter(({ secondsAgo }) => secondsAgo >= found.since);
+  const during = history.slice(before.length).filter(({ secondsAgo }) => secondsAgo >= found.until);
+  const [sample] = samplesOf(during);
+  if (sample === undefined) return null;
+  const recent = during.slice(-Math.max(sample.length, quietSteps));
+  const [value, usual] = [valueOf(recent), quantile(before, 0.5)];
+  return value >= limitOf(usual) ? { since: found.since, recent, value, before, usual } : null;
+}
+
+/** Joins consecutive steps until each group has `minSample` requests, beginning with the newest. The rest is left out. */
+function samplesOf(points: readonly HistoryPoint[]): HistoryPoint[][] {
+  const samples: HistoryPoint[][] = [];
+  let sample: HistoryPoint[] = [];
+  for (const point of points.toReversed()) {
+    sample.push(point);
+    // The history is rounded, so a sum can fall just short of a whole number.
+    if (Math.round(sumOf(sample, 'requests')) < minSample) continue;
+    samples.push(sample);
+    sample = [];
+  }
+  return samples;
 }
 
 /** The total duration of all requests, in milliseconds. */
