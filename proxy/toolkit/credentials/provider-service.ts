@@ -36,6 +36,7 @@ class ServiceCalls extends Outbound {
   override async ask(call: OutboundCall): Promise<OutboundAnswer> {
     const url = new URL(call.url);
     if (url.origin !== this.origin) return this.direct.ask(call);
+    await this.upstreamExists(call.signal);
     call.signal.throwIfAborted();
     const { promise, resolve, reject } = Promise.withResolvers<OutboundAnswer>();
     const fail = (error: ProxyError): void => reject(new Error(`the Service of \`service\` failed: ${error.message}`));
@@ -56,6 +57,16 @@ class ServiceCalls extends Outbound {
     };
     call.signal.addEventListener('abort', abort);
     return promise.finally(() => call.signal.removeEventListener('abort', abort));
+  }
+
+  /** A filter begins its first fetch while it is built, and the upstream of the same change is only installed after that. */
+  private async upstreamExists(signal: AbortSignal): Promise<void> {
+    const { upstream } = this;
+    if (upstream.content !== undefined || upstream.watch === undefined || signal.aborted) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const stop = upstream.watch(resolve);
+    signal.addEventListener('abort', () => resolve(), { once: true });
+    await promise.finally(stop);
   }
 }
 

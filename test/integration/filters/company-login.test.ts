@@ -210,4 +210,5 @@ it('fetches keys from a Service, with the public host and scheme', async () => {
     manifest({ ...edited, metadata: { name: 'more' } }, server('more', await reservePort(), [route('/', 'more')])),
   );
   await expect.poll(() => seen).toEqual(['https sso.invalid:8443']);
+  expect(world.logs.filter(({ message }) => message.includes('background fetch'))).toEqual([]);
 });
