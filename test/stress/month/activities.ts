@@ -8,6 +8,8 @@ import { newTally, one, Pace, type Tally } from '../chaos/tally.ts';
 
 /** How long anybody waits for a response, or for a change to take effect. */
 export const patienceMs = 60_000;
+/** What the manual calls "at once" may take this long to reach a proxy that is busy with a burst. */
+export const changeSeconds = 5;
 
 export class Activities {
   /** `least` is the number of successes that proves that the activity has taken place. */
@@ -58,14 +60,18 @@ export class Activities {
   }
 }
 
+export function eventually(what: string, holds: () => Promise<boolean>): Promise<void> {
+  return within(patienceMs / 1000, what, holds);
+}
+
 /** Polls rarely, because every check costs the gateway a request. */
-export async function eventually(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const end = performance.now() + patienceMs;
+export async function within(seconds: number, what: string, holds: () => Promise<boolean>): Promise<void> {
+  const end = performance.now() + seconds * 1000;
   do {
     await sleep(500);
     if (await holds()) return;
   } while (performance.now() < end);
-  throw new Error(`waited ${patienceMs / 1000} s until ${what}`);
+  throw new Error(`waited ${seconds} s until ${what}`);
 }
 
 export function demandEqual<Value extends number | string>(what: string, found: Value, wanted: Value): void {

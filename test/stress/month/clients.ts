@@ -10,8 +10,8 @@ import { patternAt } from '../chaos/pattern.ts';
 import { eventStreams, webSockets } from '../chaos/stream-clients.ts';
 import { Pace } from '../chaos/tally.ts';
 import { type Activities, demandEqual } from './activities.ts';
-import { balance, type Proxies, type ProxyClient, type Reply } from './proxy-client.ts';
-import { hosts, type Shop } from './shop.ts';
+import { balance, type Proxies, type ProxyClient } from './proxy-client.ts';
+import { hosts } from './shop.ts';
 
 /** The requests of a proxy's steady clients together. */
 const steadyPerSecond = 20;
@@ -19,7 +19,7 @@ const steadyPerSecond = 20;
 const burst = { browsers: 10, files: 100, connections: 100 };
 const upload = { pieces: 32, pieceBytes: 16_384, pauseMs: 250 };
 
-export function runClients(activities: Activities, shop: Shop, proxies: Proxies): Promise<void>[] {
+export function runClients(activities: Activities, proxies: Proxies): Promise<void>[] {
   return [
     ...proxies.map((proxy) => runSteadyClients(activities, proxy)),
     activities.repeat('bursts', 23, (round) => sendBurst(activities, balance(proxies, round))),
@@ -29,7 +29,6 @@ export function runClients(activities: Activities, shop: Shop, proxies: Proxies)
         demandEqual('uploaded bytes', text, String(upload.pieces * upload.pieceBytes));
       }),
     ),
-    activities.repeat('logins with their sessions', 6, (round) => logInAndBrowse(shop, proxies, round)),
     activities.repeat('requests with external authorization', 0.5, async (round) => {
       const { text } = await balance(proxies, round).ask(`http://${hosts.api}/k/${round}`);
       demandEqual('the body', text, expectedBody(round));
@@ -85,28 +84,5 @@ async function* slowBody(): AsyncGenerator<Buffer> {
   for (let piece = 0; piece < upload.pieces; piece++) {
     yield patternAt(piece * upload.pieceBytes, upload.pieceBytes);
     await sleep(upload.pauseMs);
-  }
-}
-
-/** The session moves between the proxies, and outlasts its first tokens. Being sent to log in again is a failure. */
-async function logInAndBrowse({ login }: Shop, proxies: Proxies, round: number): Promise<void> {
-  const jar = new Map<string, string>();
-  const get = async (turn: number, url: string, status: number): Promise<Reply> => {
-    const headers = { cookie: [...jar.values()].join('; ') };
-    const reply = await balance(proxies, round + turn).ask(url, { headers, statuses: [status] });
-    for (const cookie of reply.headers['set-cookie'] ?? []) {
-      const name = cookie.replace(/=.*/, '');
-      if (cookie.includes('Max-Age=0')) jar.delete(name);
-      else jar.set(name, cookie.replace(/;.*/, ''));
-    }
-    return reply;
-  };
-  const page = `https://${hosts.login}/k/${round}`;
-  const { headers } = await get(0, page, 302);
-  await get(1, await login.logIn(headers.location ?? ''), 302);
-  for (let turn = 0; turn < 5; turn++) {
-    await sleep(1000);
-    const replies = await Promise.all([1, 2, 3].map(() => get(turn, page, 200)));
-    for (const { text } of replies) demandEqual('the page after the login', text, expectedBody(round));
   }
 }

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { prometheusProgram } from '#test/interop/observability/prometheus-server.ts';
 import { setup as buildBundle } from '#test/support/command.ts';
 import { gatewayCrdFolder } from '#test/support/kubernetes/gateway-crds.ts';
+import { valkeyIsMissing } from '#test/support/servers/valkey-server.ts';
 
 export interface MonthSettings {
   /** The folder for logs and measurements. */
@@ -28,6 +29,8 @@ export function launchMonth(settings: MonthSettings): 0 | 1 {
   execFileSync(path.join(scripts, 'build.sh'), { stdio: ['ignore', 'ignore', 'inherit'] });
   prometheusProgram('prometheus');
   gatewayCrdFolder();
+  const noValkey = valkeyIsMissing();
+  if (noValkey !== '') throw new Error(`the month needs Valkey${noValkey}`);
   const removeBundle = buildBundle();
   console.log(`logs and measurements go to ${dir}`);
   const month = [process.execPath, path.join(import.meta.dirname, 'month.ts'), JSON.stringify(settings)];

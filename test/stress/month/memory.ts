@@ -1,58 +1,90 @@
-// Records the gateway's memory, and compares the end of the month with its fifth minute.
+// Records the gateway's memory, and compares the live heaps at the end of the month with those at a baseline.
 
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import path from 'node:path';
-import { probe } from '../chaos/probe.ts';
+import { median } from '#test/bench/figures.ts';
 import { Pace } from '../chaos/tally.ts';
-import { maxGrowth } from '../chaos/verdict.ts';
 import type { Activities } from './activities.ts';
-import type { Gateway } from './processes.ts';
+import type { Gateway, WatchedProcess } from './processes.ts';
 import { type Figure, resultOf } from './verdict.ts';
 
-const baselineMinute = 5;
+const maxGrowth = 1.03;
+/** Bursts make single readings vary, so each figure is the median over this time. */
+const windowMinutes = 3;
 
-/**
- * Prints a line each minute. Bursts and garbage make single readings vary, so each figure is the mean over a minute: the
- * minute around the baseline, and the last one.
- */
+interface Sample {
+  readonly minute: number;
+  readonly mebibytes: number;
+}
+
+/** Tables with a retention, such as the statistics, fill until this minute. */
+function baselineOf(minutes: number): number {
+  return minutes >= 30 ? 25 : 15;
+}
+
+/** Prints a line each minute. */
 export async function watchMemory(activities: Activities, { all, collected }: Gateway, dir: string): Promise<Figure[]> {
   const { minutes, signal } = activities;
-  const began = performance.now();
-  const samples: { minute: number; sizes: number[] }[] = [];
-  const meanUntil = (end: number, index: number): number => {
-    const some = samples.filter(({ minute }) => minute > end - 1 && minute <= end);
-    return some.reduce((sum, { sizes }) => sum + (sizes[index] ?? Number.NaN), 0) / some.length;
-  };
+  const began = Date.now();
+  const minuteOf = (time: number): number => (time - began) / 60_000;
+  const resident = new Map(all.map((each): [WatchedProcess, Sample[]] => [each, []]));
   const write = (cells: readonly string[]): void => appendFileSync(path.join(dir, 'memory.csv'), `${cells.join()}\n`);
   write(['time', 'minute', ...all.map(({ name }) => `${name} MiB`)]);
   const pace = new Pace(1, signal);
-  const elapsed = (): number => (performance.now() - began) / 60_000;
-  for (let minute = 1; minute <= minutes; minute++) {
-    while (elapsed() < minute && (await pace.turn())) {
-      const sizes = all.map(({ memory }) => memory);
-      samples.push({ minute: elapsed(), sizes });
-      write([new Date().toISOString(), ...[elapsed(), ...sizes].map((value) => value.toFixed(2))]);
+  for (let end = 1; end <= minutes; end++) {
+    while (minuteOf(Date.now()) < end && (await pace.turn())) {
+      const minute = minuteOf(Date.now());
+      for (const [{ memory }, samples] of resident) samples.push({ minute, mebibytes: memory });
+      write([
+        new Date().toISOString(),
+        ...[minute, ...all.map(({ memory }) => memory)].map((value) => value.toFixed(2)),
+      ]);
     }
-    const heap = await probe(collected.member).then(
-      ({ heapUsed }) => heapUsed / 2 ** 20,
-      () => Number.NaN,
-    );
     const failing = [...activities.all].flatMap(([name, { sent, ok }]) => (sent === ok ? [] : `${sent - ok} ${name}`));
-    const means = all.map(({ name }, index) => `${name} ${meanUntil(minute, index).toFixed(0)} MiB`);
-    const line = `minute ${minute}: ${means.join(', ')}; live heap of ${collected.name} ${heap.toFixed(1)} MiB; load average ${loadavg()[0]}; failed: ${failing.join(', ') || 'nothing'}`;
+    const sizes = Array.from(resident, ([{ name }, samples]) => `${name} ${medianUntil(end, samples).toFixed(0)} MiB`);
+    const line = `minute ${end}: ${sizes.join(', ')}; load average ${loadavg()[0]}; failed: ${failing.join(', ') || 'nothing'}`;
     console.log(line);
     activities.note(line);
   }
-  return all.map(({ name }, index) => {
-    const [early, late] = [meanUntil(baselineMinute + 0.5, index), meanUntil(minutes, index)];
-    const figure = { what: `${name}: memory at the end`, found: `${late.toFixed(1)} MiB` };
-    if (minutes < baselineMinute + 2)
-      return { ...figure, wanted: `needs ${baselineMinute + 2} minutes`, result: 'not judged' };
-    return {
-      ...figure,
-      wanted: `at most ${maxGrowth} × ${early.toFixed(1)} MiB`,
-      result: resultOf(late <= early * maxGrowth),
-    };
+  const live = collected.flatMap((each) =>
+    Array.from(liveHeapsOf(each, minuteOf), ([thread, samples]) =>
+      growthFigure(`${each.name}, thread ${thread}: live heap without code`, samples, minutes),
+    ),
+  );
+  // Resident memory also has code, garbage and the pages of shared tables, which all have other bounds.
+  const reported = Array.from(resident, ([{ name }, samples]): Figure => {
+    return { ...growthFigure(`${name}: resident memory`, samples, minutes), wanted: '', result: 'not judged' };
   });
+  return [...live, ...reported];
+}
+
+/** Reads what preload.cjs has recorded, by thread. */
+function liveHeapsOf({ files }: WatchedProcess, minuteOf: (time: number) => number): Map<string, Sample[]> {
+  const rows = readFileSync(`${files}.live.csv`, 'utf8').trim().split('\n').slice(1);
+  const samples = rows.map((row) => {
+    const [time = '', thread = '', mebibytes] = row.split(',');
+    return { thread, minute: minuteOf(Date.parse(time)), mebibytes: Number(mebibytes) };
+  });
+  return Map.groupBy(samples, ({ thread }) => thread);
+}
+
+function growthFigure(what: string, samples: readonly Sample[], minutes: number): Figure {
+  const baseline = baselineOf(minutes);
+  const [early, late] = [medianUntil(baseline + windowMinutes / 2, samples), medianUntil(minutes, samples)];
+  const needed = baseline + 5;
+  if (minutes < needed)
+    return { what, found: `${late.toFixed(1)} MiB`, wanted: `needs ${needed} minutes`, result: 'not judged' };
+  return {
+    what,
+    found: `${late.toFixed(1)} MiB, after ${early.toFixed(1)} at minute ${baseline}`,
+    wanted: `at most ${(early * maxGrowth).toFixed(1)} MiB`,
+    result: resultOf(late <= early * maxGrowth),
+  };
+}
+
+function medianUntil(end: number, samples: readonly Sample[]): number {
+  return median(
+    samples.flatMap(({ minute, mebibytes }) => (minute > end - windowMinutes && minute <= end ? mebibytes : [])),
+  );
 }

@@ -2,7 +2,7 @@
 // namespace. docs/internals/development.md says what is judged, and how to read a failure.
 //
 //   install the shop |── previews, changes and clients ──|── rest ──| clocks pass every retention |
-//             tables      minute 5: memory         memory   tables, alerts, logs    expiring tables
+//             tables      baseline of memory      memory    tables, alerts, logs    expiring tables
 
 import { once, setMaxListeners } from 'node:events';
 import { truncateSync, writeFileSync } from 'node:fs';
@@ -13,21 +13,33 @@ import { installCrds, startApiServer } from '#test/support/kubernetes/api-server
 import type { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
 import { installGatewayCrds } from '#test/support/kubernetes/gateway-crds.ts';
 import { LoginServer } from '#test/support/servers/login-server.ts';
+import { startValkey } from '#test/support/servers/valkey-server.ts';
 import { Activities } from './activities.ts';
 import { runChanges, runClocks, untilServed } from './changes.ts';
 import { runClients } from './clients.ts';
+import { Devices } from './devices.ts';
 import type { MonthSettings } from './launch.ts';
 import { allowancePerMinute, LimitClients } from './limits.ts';
 import { watchMemory } from './memory.ts';
 import { alertFigures, logFigures, startMonitoring } from './monitoring.ts';
 import { Namespace } from './namespace.ts';
+import { runPartner, startDns } from './partner.ts';
+import { runPeople } from './people.ts';
 import { askPods, Deployment } from './pods.ts';
 import { previewConsumers, runPreviews } from './previews.ts';
 import { type Gateway, startGateway } from './processes.ts';
 import { balance, type Proxies, ProxyClient } from './proxy-client.ts';
-import { authority, editedRoutes, hosts, type Shop, shopObjects } from './shop.ts';
+import { runTeams, shareHost, type Teams } from './second-team.ts';
+import { authority, editedRoutes, hosts, type Shop, shopObjects, tokenSeconds } from './shop.ts';
 import { Tables } from './tables.ts';
 import { activityFigures, exactly, type Figure, formatFigures, none } from './verdict.ts';
+
+interface Users {
+  readonly shop: Shop;
+  readonly limits: LimitClients;
+  readonly devices: Devices;
+  readonly teams: Teams;
+}
 
 const settings = JSON.parse(process.argv[2] ?? '') as MonthSettings;
 const { dir, minutes } = settings;
@@ -51,10 +63,15 @@ async function run(): Promise<void> {
   const { kubeconfig } = stack.use(await startApiServer()).access;
   await installCrds(kubeconfig);
   await installGatewayCrds(kubeconfig);
+  stack.use(await startDns(dir));
+  const valkey = stack.use(await startValkey());
   const gateway = await startGateway(stack, kubeconfig, settings);
   const { cluster } = gateway;
   const proxies = [new ProxyClient(cluster, 1, authority.ca), new ProxyClient(cluster, 2, authority.ca)] as const;
   const shop = await openShop(cluster, proxies);
+  const devices = await Devices.install(shop.namespace, gateway.mqttPort, valkey.address);
+  const teams = { shop: shop.namespace, blog: new Namespace(cluster.namespace.client, 'blog') };
+  await shareHost(teams, proxies);
   // The clients close their idle connections meanwhile.
   const [prometheus] = await Promise.all([startMonitoring(gateway), sleep(6000)]);
   stack.use(prometheus);
@@ -63,7 +80,7 @@ async function run(): Promise<void> {
   for (const { files } of gateway.proxies) truncateSync(`${files}.access.log`);
 
   const limits = new LimitClients(proxies);
-  const memory = await passMonth(gateway, shop, proxies, limits);
+  const memory = await passMonth(gateway, proxies, { shop, limits, devices, teams });
 
   const judge = (step: Promise<Figure[]>): Promise<unknown> => step.then((some) => figures.push(...some), noteError);
   await judge(tables.promptFigures());
@@ -78,8 +95,7 @@ async function run(): Promise<void> {
 async function openShop({ namespace: { client }, port }: ClusterFleet, proxies: Proxies): Promise<Shop> {
   const login = await LoginServer.start();
   login.issuesRefreshTokens = true;
-  // Every session has to be refreshed.
-  login.edit('/token', (tokens) => ('refresh_token' in tokens ? { ...tokens, expires_in: 4 } : tokens));
+  login.edit('/token', (tokens) => ('refresh_token' in tokens ? { ...tokens, expires_in: tokenSeconds } : tokens));
   const [web, chat] = [await Deployment.start('web'), await Deployment.start('chat')];
   const shop = {
     namespace: new Namespace(client, 'shop'),
@@ -98,14 +114,22 @@ async function openShop({ namespace: { client }, port }: ClusterFleet, proxies: 
 }
 
 /** Adds the figures of the activities and of memory, and returns the latter. */
-async function passMonth(gateway: Gateway, shop: Shop, proxies: Proxies, limits: LimitClients): Promise<Figure[]> {
+async function passMonth(
+  gateway: Gateway,
+  proxies: Proxies,
+  { shop, limits, devices, teams }: Users,
+): Promise<Figure[]> {
   const activities = new Activities(dir, minutes);
   setMaxListeners(0, activities.signal);
   const running = [
     runPreviews(activities, gateway.cluster.namespace.client, proxies),
     runClocks(activities, gateway),
     ...runChanges(activities, shop, proxies),
-    ...runClients(activities, shop, proxies),
+    ...runClients(activities, proxies),
+    ...runPeople(activities, shop, proxies),
+    ...runPartner(activities, proxies),
+    ...runTeams(activities, teams, proxies),
+    devices.run(activities),
     ...limits.run(activities),
   ];
   let unfinished = running.length;

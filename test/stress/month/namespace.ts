@@ -17,7 +17,15 @@ export class Namespace {
   /** Creates the namespace, and then the objects in their order. */
   async install(objects: readonly Mapping[]): Promise<void> {
     await this.api.request({ method: 'POST', path: '/api/v1/namespaces', body: { metadata: { name: this.name } } });
-    for (const body of objects) await this.api.request({ method: 'POST', path: this.collectionOf(body), body });
+    for (const body of objects) await this.create(body);
+  }
+
+  create(body: Mapping): Promise<unknown> {
+    return this.api.request({ method: 'POST', path: this.collectionOf(body), body });
+  }
+
+  delete(object: Mapping): Promise<unknown> {
+    return this.send(object, { method: 'DELETE' });
   }
 
   /** `body` needs its kind and name, besides the fields that change. */
@@ -27,7 +35,7 @@ export class Namespace {
 
   /** Deletes the objects in reverse order, and then the namespace, as Helm and the namespace controller would. */
   async uninstall(objects: readonly Mapping[]): Promise<void> {
-    for (const object of objects.toReversed()) await this.send(object, { method: 'DELETE' });
+    for (const object of objects.toReversed()) await this.delete(object);
     const path = `/api/v1/namespaces/${this.name}`;
     const ending = (await this.api.request({ method: 'DELETE', path })) as Mapping;
     await this.api.request({ method: 'PUT', path: `${path}/finalize`, body: { ...ending, spec: { finalizers: [] } } });

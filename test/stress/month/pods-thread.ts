@@ -20,14 +20,16 @@ const commands = {
 };
 export type PodCommand = keyof typeof commands;
 
-// One server stands in for the Pods of all previews, and responds with the address that was called. It never closes a
+const isPreview = (address: string): boolean => /^10\.77\.\d\d?\./.test(address);
+
+// One server stands in for the Pods of all previews and teams, and for the partner. It responds with the address that was called. It never closes a
 // connection. On loopback it is also a slow authorization server, so that edits meet waiting requests.
 const previews = createServer({ keepAliveTimeout: 0 }, ({ url, socket }, response) => {
   if (url === '/authorize') setTimeout(() => response.end(), 400);
   else response.end(socket.localAddress);
 });
 previews.on('connection', (socket) => {
-  if (socket.localAddress === '127.0.0.1') return;
+  if (!isPreview(socket.localAddress ?? '')) return;
   previewConnections++;
   socket.on('close', () => previewConnections--);
 });

@@ -3,7 +3,7 @@
 // load, because it is read for every `Date.now()`.
 
 const { appendFileSync, existsSync, readFileSync } = require('node:fs');
-const { getHeapStatistics, writeHeapSnapshot } = require('node:v8');
+const { getHeapCodeStatistics, getHeapStatistics, writeHeapSnapshot } = require('node:v8');
 const { threadId } = require('node:worker_threads');
 
 /** The start of the paths of this process's files. */
@@ -29,10 +29,24 @@ Date.now = () => trueTime() + offsets().wall;
 performance.now = () => monotonic() + offsets().monotonic;
 process.hrtime.bigint = () => bigint() + BigInt(offsets().monotonic * 1e6);
 
+const mebibytes = (bytes) => (bytes / 2 ** 20).toFixed(2);
+// The product also exposes the collector for a moment, so the function's presence does not say whether to collect.
+const collect = process.env['NODE_OPTIONS']?.includes('--expose-gc') ? globalThis.gc : undefined;
+
+if (collect !== undefined) {
+  setInterval(() => {
+    collect();
+    // Code that runs once per change takes thousands of changes to reach V8's compilers, so its size keeps rising.
+    const { code_and_metadata_size: compiled, bytecode_and_metadata_size: bytecode } = getHeapCodeStatistics();
+    const sizes = [getHeapStatistics().used_heap_size - compiled - bytecode, compiled + bytecode];
+    appendFileSync(`${files}.live.csv`, `${[new Date().toISOString(), threadId, ...sizes.map(mebibytes)].join()}\n`);
+  }, 20_000).unref();
+}
+
 const sampler = setInterval(() => {
   const heap = getHeapStatistics();
   const sizes = [heap.used_heap_size, heap.total_physical_size, heap.external_memory];
-  const row = [new Date().toISOString(), threadId, ...sizes.map((bytes) => (bytes / 2 ** 20).toFixed(1))];
+  const row = [new Date().toISOString(), threadId, ...sizes.map(mebibytes)];
   appendFileSync(`${files}.heap.csv`, `${row.join()}\n`);
   if (!existsSync(`${files}.snapshots`)) return;
   clearInterval(sampler);

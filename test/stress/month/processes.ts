@@ -5,9 +5,10 @@ import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cgroup } from '#test/bench/overload/cgroup.ts';
-import { consumerRules, gatewayRules } from '#test/support/extensions.ts';
+import { consumerRules, gatewayRules, mqttRules } from '#test/support/extensions.ts';
 import type { Member } from '#test/support/gateway/fleet.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
+import { reservePort } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import type { MonthSettings } from './launch.ts';
 
@@ -19,8 +20,10 @@ export interface Gateway {
   readonly operator: WatchedProcess;
   readonly proxies: readonly WatchedProcess[];
   readonly all: readonly WatchedProcess[];
-  /** The proxy whose debug page collects garbage, and so shows the live heap. The other proxy runs undisturbed. */
-  readonly collected: WatchedProcess;
+  /** The first proxy's port for MQTT. */
+  readonly mqttPort: number;
+  /** The processes that collect garbage in order to record their live heaps. The second proxy runs undisturbed. */
+  readonly collected: readonly WatchedProcess[];
   /** Writes a heap snapshot of every thread. That takes much memory, so the limits are lifted for good. */
   writeSnapshots(): Promise<void>;
 }
@@ -46,6 +49,7 @@ export async function startGateway(
   for (const name of ['operator-1', ...groups.keys()]) {
     announceStep(path.join(dir, name), noOffsets, noOffsets);
     writeFileSync(path.join(dir, `${name}.heap.csv`), 'time,thread,used MiB,resident MiB,external MiB\n');
+    writeFileSync(path.join(dir, `${name}.live.csv`), 'time,thread,live MiB without code,code MiB\n');
   }
   const prefixOf = (name: string): string[] => [
     ...(groups.get(name)?.prefix ?? []),
@@ -53,12 +57,19 @@ export async function startGateway(
     // The image sets these two variables.
     'NODE_ENV=production',
     'MALLOC_ARENA_MAX=2',
-    `NODE_OPTIONS=${preloads}${name === 'proxy-1' ? ' --expose-gc' : ''}`,
+    `NODE_OPTIONS=${preloads}${name === 'proxy-2' ? '' : ' --expose-gc'}`,
     `TEST_MONTH_FILES=${path.join(dir, name)}`,
   ];
-  const flags = ['--gateway-api=true', '--consumers=true', '--publish-status-address=10.77.254.100'];
+  const flags = ['--gateway-api=true', '--consumers=true', '--mqtt=true', '--publish-status-address=10.77.254.100'];
   const cluster = stack.use(await ClusterFleet.create(kubeconfig, 1, flags, { processes: { prefixOf } }));
-  await cluster.grant({ more: [...gatewayRules, ...consumerRules] });
+  await cluster.grant({ more: [...gatewayRules, ...consumerRules, ...mqttRules] });
+  const mqttPort = await reservePort(2);
+  const ports = [
+    { name: 'http', port: cluster.port },
+    { name: 'https', port: cluster.tlsPort, https: true },
+    { name: 'mqtt', port: mqttPort, mqttNamespace: 'shop' },
+  ];
+  cluster.flags.splice(cluster.flags.indexOf('--fleet-ports') + 1, 1, JSON.stringify(ports));
   const watch = (name: string, member: Member): WatchedProcess => {
     stack.defer(() => copyFileSync(path.join(cluster.dir, `${name}.log`), path.join(dir, `${name}.log`)));
     return new WatchedProcess(name, member, dir);
@@ -78,7 +89,15 @@ export async function startGateway(
     }
     await Promise.all([operator.writeSnapshots(1), proxies[0].writeSnapshots(1 + threads)]);
   };
-  return { cluster, operator, proxies, all: [...proxies, operator], collected: proxies[0], writeSnapshots };
+  return {
+    cluster,
+    operator,
+    proxies,
+    all: [...proxies, operator],
+    mqttPort,
+    collected: [proxies[0], operator],
+    writeSnapshots,
+  };
 }
 
 export class WatchedProcess {

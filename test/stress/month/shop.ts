@@ -33,7 +33,13 @@ export const hosts = {
   workflow: 'workflow.test',
   limits: 'limits.test',
   quota: 'quota.test',
+  partner: 'partner.test',
+  shared: 'shared.test',
 };
+/** The DNS name of the partner's server. */
+export const partnerName = 'api.partner.test';
+/** The lifetime of the provider's tokens, which is so short that every session has to be refreshed. */
+export const tokenSeconds = 4;
 export const authority = testAuthority('month');
 export const secrets = ['certificate', 'credentials'];
 export const maxConcurrent = 4;
@@ -44,6 +50,8 @@ export function shopObjects(shop: Shop): Mapping[] {
   const { port, login, web, chat } = shop;
   const listener = { name: 'http', protocol: 'HTTP', port, hostname: '*.gateway.test' };
   const paths = [{ pathRegexp: '^/orders/(?P<id>\\d+)$', backend: 'workflow' }];
+  const partner = { url: `http://${partnerName}:${podPorts.preview}` };
+  const toPartner = [{ pathPrefix: '/', backendPool: { servers: [partner] } }];
   return [
     {
       apiVersion: 'networking.k8s.io/v1',
@@ -64,9 +72,10 @@ export function shopObjects(shop: Shop): Mapping[] {
     chat.slice,
     object('Plan', 'large', { quota: { requestsPerMonth: 100_000_000 } }),
     consumer('paying', { plan: 'large' }),
-    object('Filter', 'authorize', { kind: 'ForwardAuth', url: `http://127.0.0.1:${podPorts.preview}/authorize` }),
+    object('Filter', 'authorize', { kind: 'ForwardAuth', url: `${partner.url}/authorize` }),
     ...editedRoutes.flatMap(({ objects }) => objects(0, shop)),
     object('HTTPServer', 'workflow', { port, rules: [{ host: hosts.workflow, paths }] }),
+    object('HTTPServer', 'partner', { port, rules: [{ host: hosts.partner, paths: toPartner }] }),
   ];
 }
 

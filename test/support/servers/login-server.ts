@@ -1,5 +1,5 @@
 // A real authorisation server (oidc-provider) on loopback with two clients. `app` gets its own tokens, either opaque or
-// JSON Web Tokens. `shop` logs every user in as `ada` without a prompt. Tests can rotate the signing key and make the
+// JSON Web Tokens. `shop` logs users in without a prompt, by default as `ada`. Tests can rotate the signing key and make the
 // server stop responding.
 
 import { once } from 'node:events';
@@ -9,6 +9,8 @@ import type { AddressInfo } from 'node:net';
 import { exportJWK, generateKeyPair } from 'jose';
 // @ts-expect-error -- it comes without types
 import Provider from 'oidc-provider';
+// @ts-expect-error -- it comes without types
+import { createMemoryAdapter } from 'oidc-provider/lib/adapters/memory_adapter.js';
 import { listen } from '../ports.ts';
 
 const client = { client_id: 'app', client_secret: 'the secret of app' };
@@ -48,10 +50,15 @@ export class LoginServer implements AsyncDisposable {
   issuesRefreshTokens = false;
   /** The groups of `ada`, by where they appear. */
   groups: { id_token?: readonly string[]; userinfo?: readonly string[] } = {};
+  /** The server refuses to refresh the tokens of these users. */
+  readonly disabledUsers = new Set<string>();
   /** Key: the path. These imitate other providers. */
   readonly deviations = new Map<string, Middleware>();
   private readonly server: ReturnType<typeof createServer>;
   private answer: RequestListener = () => {};
+  private tokenStore: unknown;
+  /** The first key signs. */
+  private keys: object[] = [];
 
   private constructor(server: ReturnType<typeof createServer>, origin: string) {
     this.server = server;
@@ -72,11 +79,20 @@ export class LoginServer implements AsyncDisposable {
   }
 
   /** Discards the previous server, with its key and tokens. */
-  async exchangeKey(kid: string, idTokenAlgorithm = 'RS256'): Promise<void> {
+  exchangeKey(kid: string, idTokenAlgorithm = 'RS256'): Promise<void> {
+    this.tokenStore = createMemoryAdapter();
+    this.keys = [];
+    return this.rotateKey(kid, idTokenAlgorithm);
+  }
+
+  /** Signs with a new key at once, as Dex does. The previous key stays published, and issued tokens stay valid. */
+  async rotateKey(kid: string, idTokenAlgorithm = 'RS256'): Promise<void> {
     const { privateKey } = await generateKeyPair('RS256', { extractable: true });
+    this.keys = [{ ...(await exportJWK(privateKey)), kid, alg: 'RS256', use: 'sig' }, ...this.keys.slice(0, 1)];
     const jwt = { scope: 'read write', audience, accessTokenFormat: 'jwt', jwt: { sign: { alg: 'RS256' } } };
     const provider = new Provider(this.issuer, {
-      jwks: { keys: [{ ...(await exportJWK(privateKey)), kid, alg: 'RS256', use: 'sig' }] },
+      adapter: this.tokenStore,
+      jwks: { keys: this.keys },
       enabledJWA: { idTokenSigningAlgValues: [idTokenAlgorithm] },
       clientDefaults: { id_token_signed_response_alg: idTokenAlgorithm },
       scopes: ['read', 'write'],
@@ -105,10 +121,13 @@ export class LoginServer implements AsyncDisposable {
       pkce: { required: () => true },
       conformIdTokenClaims: false,
       claims: { openid: ['sub'], profile: ['name', 'groups'] },
-      findAccount: (_: unknown, accountId: string) => ({
-        accountId,
-        claims: (use: 'id_token' | 'userinfo') => ({ sub: accountId, name: 'Ada Ü.', groups: this.groups[use] }),
-      }),
+      findAccount: (_: unknown, accountId: string) =>
+        this.disabledUsers.has(accountId)
+          ? undefined
+          : {
+              accountId,
+              claims: (use: 'id_token' | 'userinfo') => ({ sub: accountId, name: 'Ada Ü.', groups: this.groups[use] }),
+            },
       interactions: { url: () => '/log-in' },
       async loadExistingGrant({ oidc }: { readonly oidc: { readonly session: { readonly accountId: string } } }) {
         const grant = new provider.Grant({ clientId: shop.client_id, accountId: oidc.session.accountId });
@@ -133,7 +152,9 @@ export class LoginServer implements AsyncDisposable {
           `{"id": 9007199254740993, "login": "Ada Ü.", "asks": "${request.headers.authorization}"}`,
         );
       if (request.url !== '/log-in') return others(request, response);
-      void provider.interactionFinished(request, response, { login: { accountId: 'ada' } });
+      void provider.interactionFinished(request, response, {
+        login: { accountId: request.headers['x-user'] ?? 'ada' },
+      });
     };
   }
 
@@ -167,11 +188,11 @@ export class LoginServer implements AsyncDisposable {
   }
 
   /** Logs in a user whom a gateway has redirected to `page`. Returns the URL that their browser goes back to. */
-  async logIn(page: string): Promise<string> {
+  async logIn(page: string, user = 'ada'): Promise<string> {
     const jar = new Map<string, string>();
     for (let url = page; ;) {
       const cookie = [...jar].map(([name, value]) => `${name}=${value}`).join('; ');
-      const response = await fetch(url, { redirect: 'manual', headers: { cookie } });
+      const response = await fetch(url, { redirect: 'manual', headers: { cookie, 'x-user': user } });
       for (const set of response.headers.getSetCookie()) {
         const [, name = '', value = ''] = /^([^=]+)=([^;]*)/.exec(set) ?? [];
         jar.set(name, value);
