@@ -2,8 +2,6 @@
 
 import { installed, type Peer, redirectUri } from './peer.ts';
 
-export const oauth2ProxyBinary = installed('oauth2-proxy-7.15.1/bin/oauth2-proxy');
-
 export const oauth2Proxy: Peer = {
   name: 'oauth2-proxy',
   isCompiled: true,
@@ -27,6 +25,6 @@ export const oauth2Proxy: Peer = {
       'logging-max-size': 100_000,
     };
     const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
-    return ['env', 'GOMAXPROCS=1', oauth2ProxyBinary, ...flags];
+    return ['env', 'GOMAXPROCS=1', installed('oauth2-proxy-7.15.1/bin/oauth2-proxy'), ...flags];
   },
 };

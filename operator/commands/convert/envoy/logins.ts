@@ -177,7 +177,7 @@ function claimHeadersOf(provider: Field): Mapping | undefined {
 function readsBearerTokens(provider: Field): boolean {
   const headers = mappingsIn(provider.at('extractFrom.headers').value);
   const isBearer = ({ name, valuePrefix }: Mapping): boolean =>
-    /^authorization bearer $/i.test(`${String(name)} ${String(valuePrefix)}`);
+    String(name).toLowerCase() === 'authorization' && String(valuePrefix).toLowerCase() === 'bearer ';
   return !provider.at('extractFrom').isSet || (headers.length === 1 && headers.every(isBearer));
 }
 
