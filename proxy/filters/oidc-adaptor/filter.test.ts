@@ -177,6 +177,8 @@ describe('a session', () => {
   it('requires a new login if it was tampered with', async () => {
     const browser = await open();
     await browser.logIn();
+    // The filter now remembers the session.
+    expect(statusOf(await browser.get('/'))).toEqual(passed);
     const [name, value] = browser.sessionCookie;
     const middle = value.length >> 1;
     const flipped = value.slice(0, middle) + (value[middle] === 'A' ? 'B' : 'A') + value.slice(middle + 1);
