@@ -1,7 +1,7 @@
 // `npm run mutants`: proves that the important tests can fail. Each mutant is a committed one-line change, with the
 // test file that must fail under it. There are about 250, for what must never break: failing closed, framing, identity,
-// routing, and losing nothing. The script works on copies of the tree, four at a time, and leaves the tree itself
-// untouched.
+// routing, the lifetimes of shared things, and losing nothing. The script works on copies of the tree, four at a time,
+// and leaves the tree itself untouched.
 //
 //   npm run mutants [-- PART OF A NAME OR FILE] [--after-tests | --find-moved]
 //

@@ -43,6 +43,7 @@ import { bodyBufferRows } from './limits/body-buffer-limits.ts';
 import { count, size, time } from './amounts.ts';
 import { http2Rows } from './limits/http2-limits.ts';
 import { http3Rows } from './limits/http3-limits.ts';
+import { keptHead, keptRows } from './limits/kept-limits.ts';
 import { loginRows } from './limits/login-limits.ts';
 import { consoleRows } from './limits/console-limits.ts';
 import { mqttSections } from './limits/mqtt-limits.ts';
@@ -89,6 +90,11 @@ ${table(head, streamRows)}
 ## Memory and processes
 
 ${table(head, processes())}
+## Ages of what is kept
+
+The gateway asks each outside source again after a fixed age, and earlier if there is evidence that the value is wrong.
+
+${table(keptHead, keptRows)}
 ## Workflows
 
 ${table(head, workflowRows)}

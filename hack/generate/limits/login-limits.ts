@@ -10,11 +10,9 @@ import { maxSealedLength } from '#proxy/filters/oidc-adaptor/cookie-format.ts';
 import { refreshableMs } from '#proxy/filters/oidc-adaptor/lifetime.ts';
 import { rememberedLogouts } from '#proxy/filters/oidc-adaptor/logouts.ts';
 import { loginMs, maxStateLength } from '#proxy/filters/oidc-adaptor/pending-logins.ts';
-import { discoveryMs } from '#proxy/filters/oidc-adaptor/provider.ts';
 import { patienceMs } from '#proxy/filters/oidc-adaptor/refreshes.ts';
 import { maxPublicPaths } from '#proxy/filters/oidc-adaptor/schema.ts';
 import { maxSessionLength } from '#proxy/filters/oidc-adaptor/session-cookies.ts';
-import { keySetMs, keySetPauseMs } from '#proxy/filters/oidc-adaptor/signing-keys.ts';
 import { maxIssuers } from '#proxy/filters/validator/jwt-schema.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { count, size, time } from '../amounts.ts';
@@ -86,12 +84,6 @@ export const loginRows = [
     count(rememberedLogouts),
     'none',
     'a response that was running during an older logout may restore its session',
-  ],
-  [
-    'age of the key sets of OIDCAdaptor and Validator, and of a discovery document',
-    `${time(keySetMs)}, and ${time(discoveryMs)}`,
-    'none',
-    `it is fetched again, and serves on while that fails. An unknown key causes a fetch at most every ${time(keySetPauseMs)}`,
   ],
   [
     '`publicPaths` of an OIDCAdaptor; `issuers`, and conditions in `claims`, of a Validator',

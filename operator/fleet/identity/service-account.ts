@@ -57,7 +57,8 @@ export interface ServiceAccountVerifier extends IdentityVerifier {
   readonly counts: Readonly<ReviewCounts>;
 }
 
-const freshMs = 60_000;
+/** How long the review of a token is used without asking the API server again. */
+export const freshMs = 60_000;
 /** Short, because a new Pod may not be known to every API server yet. */
 const refusedMs = 10_000;
 const maxCachedRefusals = 10_000;

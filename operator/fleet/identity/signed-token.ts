@@ -11,8 +11,8 @@ import type { TokenCheck } from './token-owner.ts';
 
 const timeoutMs = 3_000;
 /** Keys rotate rarely. An unknown key triggers an immediate fetch, but at most once in this interval. */
-const shortestKeepMs = 10_000;
-const maxCacheMs = 600_000;
+export const shortestKeepMs = 10_000;
+export const maxCacheMs = 600_000;
 /** The API server allows a terminating Pod this much extra time. */
 const leewayMs = 60_000;
 /** How far the API server's clock may be ahead of ours. Tokens are presented as soon as they are issued. */

@@ -79,7 +79,7 @@ export class Outbound {
     this.checkHost(url.hostname);
     const isSecure = url.protocol === 'https:';
     if (isSecure && options.rejectUnauthorized !== false) trustSystemCas();
-    const tunnel = this.tunnelTo(url);
+    const tunnel = this.tunnelTo(url, { isHttp1: true });
     const agent = this.agent(isSecure, tunnel !== null, options.agent !== false);
     const start = (more?: TunnelOption): ClientRequest =>
       (isSecure ? requestSecurely : requestPlainly)(url, { lookup: this.lookup, ...options, ...more, agent });
@@ -91,10 +91,10 @@ export class Outbound {
   }
 
   /** Returns a function that connects through the company's HTTP proxy, or null if the URL is called directly. */
-  tunnelTo(url: URL): ((signal: AbortSignal) => Promise<Socket>) | null {
+  tunnelTo(url: URL, { isHttp1 = false } = {}): ((signal: AbortSignal) => Promise<Socket>) | null {
     const to = this.destinationOf(url);
     if (to === null || httpProxyFor(to) === '') return null;
-    return (signal) => openTunnel(to, (address) => this.allows(address, to.host), signal);
+    return (signal) => openTunnel({ ...to, isHttp1 }, (address) => this.allows(address, to.host), signal);
   }
 
   /** A hint to append to the error of a failed direct call, if the company's HTTP proxy was not used. Otherwise empty. */

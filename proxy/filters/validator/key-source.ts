@@ -35,7 +35,7 @@ function perAlgorithm(read: (text: string, algorithm: Algorithm) => JwtKeys): (t
 }
 
 /** Issuers announce new keys hours or days before they use them. */
-const refreshMs = 300_000;
+export const refreshMs = 300_000;
 const maxSetBytes = 1024 * 1024;
 
 /** `path` is the place of `spec` in the filter. Throws if the keys in the spec cannot be used. */

@@ -422,7 +422,7 @@ export class ClientConnection implements WriteOwner {
   private onError(error: NodeJS.ErrnoException | null): void {
     if (this.gone) return;
     const { exchange } = this;
-    const text = error?.code ?? 'closed';
+    const text = error?.code ?? error?.message ?? 'closed';
     if (exchange === null) this.destroy();
     else if (exchange.answered) this.dropUpload(exchange);
     // The server has refused the upload and closed without reading the rest. Its response arrives before the reset.

@@ -177,7 +177,8 @@ function connectThroughProxy(
     fail('ConnectTimeout', `no connection through the HTTP proxy within ${deps.deadlines.ms} ms`);
   const waiting: Deadline = { due: 0, previous: null, next: null, expire };
   deps.deadlines.add(waiting);
-  const to = { scheme: tls === null ? 'http' : 'https', host, port, outside } as const;
+  const isHttp1 = target.protocol === 'http1' && target.relay === undefined;
+  const to = { scheme: tls === null ? 'http' : 'https', host, port, outside, isHttp1 } as const;
   openTunnel(to, (address) => deps.policy.allows(address, outside), ended.signal)
     .then((transport) => {
       deps.deadlines.remove(waiting);

@@ -1,9 +1,9 @@
-// A gateway whose only way out is tinyproxy with a password, with a private CA and `ndots:5`.
+// A gateway whose only way out is tinyproxy or Squid with a password, with a private CA and `ndots:5`.
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { createServer, type IncomingMessage } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createSecureServer, type Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,16 @@ import { Program } from '#test/support/program.ts';
 import { LoginServer } from '#test/support/servers/login-server.ts';
 import { startPebble } from '#test/support/servers/pebble.ts';
 import { until } from '#test/support/until.ts';
-import { edgeAddress, inPod, outsideHosts, password, podAddress, proxyUrl, startNetwork } from './network.ts';
+import {
+  edgeAddress,
+  inPod,
+  outsideHosts,
+  password,
+  podAddress,
+  proxyUrl,
+  startNetwork,
+  startSquid,
+} from './network.ts';
 import { manifestsFor } from './objects.ts';
 
 const run = new AsyncDisposableStack();
@@ -48,7 +57,7 @@ beforeAll(async () => {
   writeFileSync(file('acme-root.pem'), pebble.root);
   const servers: Server[] = [
     createSecureServer({ cert, key, allowHTTP1: true }, answerOutside).listen(443, '127.0.0.1'),
-    createServer((request, response) => request.pipe(response)).listen(80, '127.0.0.1'),
+    createServer(answerCleartext).listen(80, '127.0.0.1'),
     createServer(({ socket }, response) => response.end(`from ${socket.remoteAddress}`)).listen(8000, edgeAddress),
   ];
   const echo = new WebSocketServer({ noServer: true });
@@ -69,6 +78,13 @@ function answerOutside(request: Http2ServerRequest, response: Http2ServerRespons
   if (headers['content-type'] === 'application/grpc') return void response.writeHead(200, { 'grpc-status': '0' }).end();
   const body = { active: true, choices: [{ message: { role: 'assistant', content: 'from far away' } }] };
   response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+}
+
+/** Echoes the body. `/headers` shows the request's headers instead, in a response that a proxy may cache. */
+function answerCleartext(request: IncomingMessage, response: ServerResponse): void {
+  if (!request.url?.endsWith('/headers')) return void request.pipe(response);
+  const body = JSON.stringify({ ...request.headers, id: crypto.randomUUID() });
+  response.writeHead(200, { 'cache-control': 'public, max-age=600' }).end(body);
 }
 
 function startInPod(name: string, argv: readonly string[], env: object): Program {
@@ -224,6 +240,35 @@ describe('with --use-env-proxy', () => {
       await expect.poll(() => report('status')).toContain(reason);
     expect(logOf('tinyproxy')).toContain('CONNECT site.far.test:443');
     expect(logOf('tinyproxy')).not.toMatch(/shop|refused\.far|9091/);
+  });
+});
+
+describe('through Squid, which gives tunnels only to port 443', () => {
+  const env = { ...trusting, HTTP_PROXY: '', HTTPS_PROXY: '' };
+  beforeAll(async () => void (env.HTTP_PROXY = env.HTTPS_PROXY = await startSquid(folder, run)));
+  useGateway('behind-squid', ['--use-env-proxy'], env);
+
+  it.each(['/pool', '/cleartext'])('streams both ways through the pool %s', async (target) => {
+    const body = crypto.randomUUID().repeat(50_000);
+    for (let count = 0; count < 3; count++) expect((await textOf(target, { method: 'PUT', body })) === body).toBe(true);
+  });
+
+  it("gets each response from the server, which never sees the proxy's password", async () => {
+    await expect.poll(() => fetchInFunction('http://site.far.test/headers')).toContain('"host":"site.far.test');
+    const texts = [
+      await fetchInFunction('http://site.far.test/headers'),
+      await textOf('/cleartext/headers'),
+      await textOf('/cleartext/headers'),
+    ];
+    expect(new Set(texts.map((text) => JSON.parse(text).id)).size).toBe(3);
+    expect(texts.join()).not.toMatch(/proxy-authorization/i);
+  });
+
+  it("passes on none of Squid's error pages, and says what a WebSocket needs", async () => {
+    expect(await fetchInFunction('http://site.far.test/blocked')).toContain('responds with 403 to a request for');
+    expect(await textOf('/cleartext/blocked')).not.toMatch(/squid/i);
+    await expect(once(new WebSocket(`ws://${podAddress}:8000/cleartext`), 'open')).rejects.toThrow('50');
+    await expect.poll(() => logOf('behind-squid')).toContain('refuses CONNECT site.far.test:80');
   });
 });
 

@@ -1,16 +1,14 @@
 // A company's network inside the namespaces of hack/cluster/pod-network.sh. The gateway's Pod has no default route and
-// resolves no outside name. The test's own loopback stands for the internet, which only tinyproxy can reach for the Pod.
+// resolves no outside name. The test's own loopback stands for the internet, which only the HTTP proxies can reach for the Pod.
 //
-//   Pod 10.88.0.2 ── 10.88.0.1: DNS, a Service, tinyproxy ── 127.0.0.1: outside servers
+//   Pod 10.88.0.2 ── 10.88.0.1: DNS, a Service, tinyproxy, Squid ── 127.0.0.1: outside servers
 
 import { execFileSync } from 'node:child_process';
-import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { addressBytes } from '#proxy/common/primitives/net/ip.ts';
 import { readOptionalFile } from '#proxy/common/process/optional-file.ts';
 import { Program } from '#test/support/program.ts';
+import { startDnsServer, type Zone } from '#test/support/servers/dns-server.ts';
 import { until } from '#test/support/until.ts';
 
 export const [edgeAddress, podAddress] = ['10.88.0.1', '10.88.0.2'];
@@ -20,7 +18,7 @@ export const outsideHosts = ['login', 'acme', 'models', 'api', 'site', 'traces',
   (name) => `${name}.far.test`,
 );
 
-const zone: Readonly<Record<string, readonly string[]>> = {
+const zone: Zone = {
   'proxy.corp.test': [edgeAddress],
   'shop.team.svc.k8s.test': [edgeAddress],
   'dual.corp.test': [edgeAddress, ...[1, 2, 3, 4, 5].map((last) => `2001:db8::${last}`)],
@@ -48,12 +46,46 @@ export async function startNetwork(folder: string, run: AsyncDisposableStack): P
     nsenter --net=pod sh -ec 'ip link set lo up; ip address add ${podAddress}/24 dev eth0; ip link set eth0 up'`;
   execFileSync('sh', ['-ec', steps], { cwd: folder });
   run.defer(() => void execFileSync('sh', ['-c', 'umount pod'], { cwd: folder }));
-  const dns = run.use(createSocket('udp4', (query, { port, address }) => dns.send(answerTo(query), port, address)));
-  await once(dns.bind(53, edgeAddress), 'listening');
+  run.use(await startDnsServer(edgeAddress, zone));
   const script = path.join(import.meta.dirname, '../../../hack/install/test-servers/tinyproxy.sh');
   const tinyproxy = execFileSync(script, { encoding: 'utf8' }).trim();
   run.use(new Program('tinyproxy', tinyproxy, ['-d', '-c', path.join(folder, 'tinyproxy.conf')], folder));
   await until('tinyproxy listens', () => readOptionalFile(path.join(folder, 'tinyproxy.log')).includes('Accepting'));
+}
+
+/** Starts Squid with a login, and with its default rule for tunnels. Returns its URL. */
+export async function startSquid(folder: string, run: AsyncDisposableStack): Promise<string> {
+  const script = path.join(import.meta.dirname, '../../../hack/install/test-servers/squid.sh');
+  const root = execFileSync(script, { encoding: 'utf8' }).trim();
+  const settings = `
+    http_port ${edgeAddress}:3129
+    auth_param basic program ${root}/usr/lib/squid/basic_fake_auth
+    acl ada proxy_auth ada
+    acl SSL_ports port 443
+    acl blocked urlpath_regex blocked
+    http_access deny CONNECT !SSL_ports
+    http_access deny blocked
+    http_access allow ada
+    http_access deny all
+    error_directory ${root}/usr/share/squid/errors/en
+    icon_directory ${root}/usr/share/squid/icons
+    mime_table ${root}/usr/share/squid/mime.conf
+    unlinkd_program ${root}/usr/lib/squid/unlinkd
+    logfile_daemon ${root}/usr/lib/squid/log_file_daemon
+    pid_filename none
+    access_log none
+    cache_log /dev/null
+    netdb_filename none
+    pinger_enable off
+    visible_hostname proxy.corp.test`;
+  writeFileSync(path.join(folder, 'squid.conf'), `${settings}\n`);
+  // As root, Squid changes to a user who may not read the cache folder. Its shared memory would outlive a kill.
+  const start = `mount -t tmpfs tmpfs /dev/shm && exec unshare --map-user=1 env LD_LIBRARY_PATH="$(echo "$0"/usr/lib/*-linux-gnu)" "$0/usr/sbin/squid" -N -d 1 -f "$1"`;
+  const args = ['--mount', 'sh', '-c', start, root, path.join(folder, 'squid.conf')];
+  const squid = run.use(new Program('squid', 'unshare', args, folder));
+  const listens = () => readOptionalFile(path.join(folder, 'squid.log')).includes('Accepting HTTP');
+  await until('Squid listens', () => squid.check().then(listens));
+  return proxyUrl.replace('3128', '3129');
 }
 
 /** The arguments of `nsenter` that run a command in the Pod, with only these variables. */
@@ -61,34 +93,4 @@ export function inPod(folder: string, env: Readonly<Record<string, string>>, com
   const start = `mount --bind ${folder}/pod-hosts /etc/hosts && exec env -i "$@"`;
   const variables = Object.entries(env).map((pair) => pair.join('='));
   return [`--net=${folder}/pod`, 'unshare', '--mount', 'sh', '-c', start, 'sh', ...variables, ...command];
-}
-
-/** RFC 1035 4.1. Names outside the zone get NXDOMAIN. */
-function answerTo(query: Buffer): Buffer {
-  const question = query.subarray(12, query.indexOf(0, 12) + 5);
-  const name = question
-    .subarray(1, -5)
-    .toString()
-    .toLowerCase()
-    .replace(/[^\w-]/g, '.');
-  const size = question.at(-3) === 1 ? 4 : 16;
-  const records = (zone[name] ?? [])
-    .filter((address) => address.includes(':') === (size === 16))
-    .map((address) =>
-      Buffer.of(192, 12, ...question.subarray(-4), 0, 0, 0, 5, 0, size, ...addressBytes(address, size)),
-    );
-  const header = Buffer.of(
-    ...query.subarray(0, 2),
-    0x81,
-    name in zone ? 0x80 : 0x83,
-    0,
-    1,
-    0,
-    records.length,
-    0,
-    0,
-    0,
-    0,
-  );
-  return Buffer.concat([header, question, ...records]);
 }

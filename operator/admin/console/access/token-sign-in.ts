@@ -18,7 +18,7 @@ import type { SignIn, Viewer } from './viewer.ts';
 type Caller = Viewer & Pick<ClusterRights, 'mayUpdate'>;
 
 /** How long a revoked token or permission can still work. */
-const rememberMs = 30_000;
+export const rememberMs = 30_000;
 const maxViewers = 512;
 const reviewMs = 5_000;
 

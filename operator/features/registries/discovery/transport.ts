@@ -123,7 +123,7 @@ export class Transport {
 
   /** A connection to the host of the endpoint, after the TLS handshake if it has one. */
   async connect({ port = this.endpoint.port, alpn }: { port?: number; alpn?: string } = {}): Promise<Socket> {
-    const to = this.destination && { ...this.destination, port };
+    const to = this.destination && { ...this.destination, port, isHttp1: alpn === undefined };
     if (to !== null && httpProxyFor(to) !== '') return this.tunnel(to, alpn);
     let failure: unknown;
     for (const address of await this.addresses()) {

@@ -1,21 +1,23 @@
 // DNS is replaced here, and the only sockets lead to a stand-in for the HTTP proxy on loopback. The tests with tinyproxy
 // are in test/interop/company-network.
 
-import { createServer } from 'node:http';
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import type { Duplex } from 'node:stream';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
-import { Answer, ask, makeRequest } from '#test/support/harness/upstream-call.ts';
+import { Answer, ask, makeRequest, textBody } from '#test/support/harness/upstream-call.ts';
 import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
 import { allowAll } from '../../primitives/net/connect-policy.ts';
 import { serverOfUrl } from '../../primitives/net/proxy-variables.ts';
 import { nameCache } from '../dns/name-cache.ts';
 import { listen } from '../http-server.ts';
-import { Outbound } from '../outbound.ts';
+import { Outbound, responseTo } from '../outbound.ts';
 import { applyHttpProxyFlags } from './flags.ts';
 import { httpProxyAdvice, httpProxyFor, isBehindProxy } from './route.ts';
+import { openTunnel, refusedTunnelMs } from './tunnel.ts';
 
 const company = testAuthority('company');
 const { certificate: cert, key } = company.server('far.test', '127.0.0.1');
@@ -142,4 +144,117 @@ it('tries a silent IP address behind the proxy again, without probing it directl
   expect(isAvoided()).toBe(true);
   upstreams.clock.advance(5000);
   expect(isAvoided()).toBe(false);
+});
+
+/** A proxy for cleartext that responds to CONNECT with `answer`. Requests wait in `responses`, unless their path says more. */
+async function startPlainProxy(answer: string) {
+  const proxy = { tunnels: 0, requests: [] as object[], responses: [] as ServerResponse[] };
+  const server = createServer(({ method, url = '', headers }, response) => {
+    proxy.requests.push({ method, url, login: headers['proxy-authorization'], cache: headers['cache-control'] });
+    const quote = JSON.stringify(headers);
+    if (url.endsWith('/wait')) proxy.responses.push(response);
+    else if (url.endsWith('/denied')) response.writeHead(403, { 'X-Squid-Error': 'ERR_ACCESS_DENIED 0' }).end(quote);
+    else if (url.endsWith('/down')) response.writeHead(502, { 'Proxy-Status': 'edge; error=dns_error' }).end(quote);
+    else if (url.endsWith('/login'))
+      response.writeEarlyHints({ link: '</a>' }, () => response.writeHead(407).end(quote));
+    else response.writeHead(url.endsWith('/missing') ? 404 : 200).end('far');
+  });
+  server.on('connect', (_request, socket: Duplex) => {
+    proxy.tunnels++;
+    socket
+      .on('error', () => {})
+      .write(answer, () => answer.endsWith('OK\r\n\r\n') && server.emit('connection', socket));
+  });
+  onTestFinished(() => server.close().closeAllConnections());
+  vi.stubEnv('HTTP_PROXY', `http://ada:hidden@127.0.0.1:${await listen(server, { host: '127.0.0.1', port: 0 })}`);
+  for (const name of ['http_proxy', 'no_proxy', 'NO_PROXY']) vi.stubEnv(name, undefined);
+  vi.stubEnv('EASEGRESS_USE_ENV_PROXY', 'true');
+  return proxy;
+}
+
+const [granted, refused] = ['HTTP/1.1 200 OK\r\n\r\n', 'HTTP/1.1 403 Forbidden\r\n\r\n'];
+const plainServer = { scheme: 'http', host: 'far.test', port: 80, useEnvProxy: true } as const;
+const plainCall = (path: string) => ({ ...call, url: `http://far.test${path}` });
+
+it('keeps the bytes that arrive together with the response to CONNECT', async () => {
+  await startPlainProxy(`${granted}greeting`);
+  const socket = await openTunnel(plainServer, () => true, call.signal);
+  onTestFinished(() => void socket.destroy());
+  expect(String(await once(socket, 'data', { signal: AbortSignal.timeout(2000) }))).toBe('greeting');
+});
+
+it.each([
+  ['with tunnels', granted],
+  ['without tunnels', refused],
+])('lets calls beyond 32 wait for a connection, and give up, %s', async (_name, answer) => {
+  const proxy = await startPlainProxy(answer);
+  const [outbound, left] = [new Outbound(allowAll), new AbortController()];
+  onTestFinished(() => outbound.close());
+  const calls = Array.from({ length: 40 }, () => outbound.fetch(plainCall('/wait')));
+  const leaving = outbound.fetch({ ...plainCall('/wait'), signal: left.signal });
+  await expect.poll(() => proxy.responses.length).toBe(32);
+  expect(await outbound.fetch({ ...call, url: 'http://other.test' })).toBe('far');
+  left.abort();
+  await expect(leaving).rejects.toThrow('aborted');
+  expect(proxy.responses).toHaveLength(32);
+  for (const response of proxy.responses.splice(0)) response.end('far');
+  await expect.poll(() => proxy.responses.length).toBe(8);
+  for (const response of proxy.responses) response.end('far');
+  expect(new Set(await Promise.all(calls))).toEqual(new Set(['far']));
+});
+
+describe('plain HTTP through a proxy that refuses tunnels', () => {
+  it('goes in absolute form, and asks for a tunnel once a minute', async () => {
+    const proxy = await startPlainProxy(refused);
+    using upstreams = new TestUpstreams();
+    const [outbound, upstream] = [
+      new Outbound(allowAll),
+      upstreams.create(upstreamContentOf({ servers: [plainServer] })),
+    ];
+    expect(await outbound.ask({ ...plainCall('/missing'), body: 'ü' })).toMatchObject({ status: 404, body: 'far' });
+    for (const target of ['/a?b', '//other.test/'])
+      expect(await ask(upstream, { method: 'PUT', target, body: textBody('text') })).toMatchObject({ text: 'far' });
+    const sent = { login: `Basic ${btoa('ada:hidden')}`, cache: 'no-cache' };
+    expect(proxy).toMatchObject({
+      tunnels: 1,
+      requests: [
+        { ...sent, method: 'POST', url: 'http://far.test:80/missing' },
+        { ...sent, method: 'PUT', url: 'http://far.test:80/a?b' },
+        { ...sent, method: 'PUT', url: 'http://far.test:80//other.test/' },
+      ],
+    });
+    vi.spyOn(performance, 'now').mockReturnValue(performance.now() + refusedTunnelMs);
+    await outbound.fetch(plainCall('/'));
+    expect(proxy.tunnels).toBe(2);
+  });
+
+  it.each([
+    ['/denied', 'responds with 403 to a request for http://far.test:80'],
+    ['/down', 'responds with 502'],
+    ['/login', 'check the user name and password'],
+  ])("passes on no error page of the proxy, which quotes the proxy's password: %s", async (target, message) => {
+    await startPlainProxy(refused);
+    using upstreams = new TestUpstreams();
+    await expect(new Outbound(allowAll).ask(plainCall(target))).rejects.toThrow(message);
+    const { text, failure } = await ask(upstreams.create(upstreamContentOf({ servers: [plainServer] })), { target });
+    expect({ text, message: failure?.message }).toEqual({ text: '', message: expect.stringContaining(message) });
+  });
+
+  it('sends no TRACE, no upgrade, no HTTP/2, and nothing to a forbidden address', async () => {
+    const proxy = await startPlainProxy(refused);
+    using upstreams = new TestUpstreams();
+    const outbound = new Outbound(allowAll);
+    for (const options of [{ method: 'TRACE' }, { headers: { Connection: 'upgrade', Upgrade: 'websocket' } }])
+      await expect(responseTo(outbound.open(new URL('http://far.test'), options))).rejects.toThrow('refuses CONNECT');
+    const { failure } = await ask(
+      upstreams.create(upstreamContentOf({ servers: [{ ...plainServer, protocol: 'http2' }] })),
+    );
+    expect(failure?.message).toContain('responds with 403 to CONNECT');
+    vi.spyOn(nameCache, 'tryResolve').mockResolvedValue({
+      addresses: [{ address: '192.0.2.1', family: 4 }],
+      fullName: 'far.test',
+    });
+    await expect(new Outbound({ ...allowAll, allows: () => false }).fetch(plainCall('/'))).rejects.toThrow('forbidden');
+    expect(proxy.requests).toEqual([]);
+  });
 });

@@ -16,6 +16,8 @@ import { nameCache } from '../dns/name-cache.ts';
 export interface Destination extends HttpServerAddress {
   /** A tenant chose the host under `tenancy: strict`. The proxy may reach the intranet, so the host must be listed. */
   readonly outside?: boolean | undefined;
+  /** The caller writes HTTP/1.1 to the socket, which the proxy can also take without a tunnel. */
+  readonly isHttp1?: boolean;
 }
 
 export function usesEnvProxy(env = process.env): boolean {

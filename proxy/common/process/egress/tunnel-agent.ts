@@ -6,19 +6,28 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 export interface TunnelOption {
-  readonly tunnel?: () => Promise<Socket>;
+  readonly tunnel?: Tunnel;
+}
+
+interface Tunnel {
+  readonly open: (signal: AbortSignal) => Promise<Socket>;
+  /** Aborts when the request is destroyed. */
+  readonly signal: AbortSignal;
 }
 
 /** Makes the agent take each new connection from the option `tunnel` of the request that needs it. */
 export function withTunnels(agent: Agent): Agent {
   const connect = agent.createConnection.bind(agent);
-  // A queued request would never be sent if the tunnel of the request before it failed.
+  // The agent's own limit does not count tunnels that are being opened, and a request in the agent's queue would never
+  // be sent if the tunnel of the request before it failed.
+  const limit = new TunnelLimit(agent.maxSockets);
   agent.maxSockets = Number.POSITIVE_INFINITY;
   agent.createConnection = (options: ClientRequestArgs & TunnelOption, done) => {
     // Node ignores the socket if there is an error.
     const give = done as (error: unknown, socket?: Duplex | null) => void;
-    options
-      .tunnel?.()
+    if (options.tunnel === undefined) throw new TypeError('the request has no tunnel');
+    limit
+      .open(agent.getName(options), options.tunnel)
       .then((socket) => {
         if (!(agent instanceof HttpsAgent)) return socket;
         const overTunnel = { ...options, socket: connectingUntilNextTurn(socket) };
@@ -33,6 +42,40 @@ export function withTunnels(agent: Agent): Agent {
     return undefined;
   };
   return agent;
+}
+
+/** Limits the tunnels to each destination. Further requests wait, in order, until a tunnel has closed or failed. */
+class TunnelLimit {
+  private readonly max: number;
+  private readonly destinations = new Map<string, { tunnels: number; readonly waiting: Set<() => void> }>();
+
+  constructor(max: number) {
+    this.max = max;
+  }
+
+  async open(name: string, { open, signal }: Tunnel): Promise<Socket> {
+    signal.throwIfAborted();
+    const destination = this.destinations.get(name) ?? { tunnels: 0, waiting: new Set() };
+    this.destinations.set(name, destination);
+    const { waiting } = destination;
+    if (destination.tunnels < this.max) destination.tunnels++;
+    else
+      await new Promise<void>((resolve, reject) => {
+        waiting.add(resolve);
+        signal.addEventListener('abort', () => waiting.delete(resolve) && reject(signal.reason), { once: true });
+      });
+    const passOn = (): void => {
+      const [next] = waiting;
+      if (next !== undefined && waiting.delete(next)) next();
+      else if (--destination.tunnels === 0) this.destinations.delete(name);
+    };
+    try {
+      return (await open(signal)).once('close', passOn);
+    } catch (error) {
+      passOn();
+      throw error;
+    }
+  }
 }
 
 /**
@@ -52,7 +95,7 @@ export function tunnelledRequest(
   open: (signal: AbortSignal) => Promise<Socket>,
 ): ClientRequest {
   const destroyed = new AbortController();
-  const request = start({ tunnel: () => open(destroyed.signal) });
+  const request = start({ tunnel: { open, signal: destroyed.signal } });
   const destroy = request.destroy.bind(request);
   if (request.destroyed) destroyed.abort();
   request.destroy = (error) => {
