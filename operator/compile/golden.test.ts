@@ -15,7 +15,7 @@ import { httpServerSchema } from '#operator/resources/http-server/http-server.ts
 import { intermediateCiphers, intermediateCurves } from '#operator/resources/http-server/tls.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { SessionAcks } from '#operator/fleet/publish/acks.ts';
-import { type ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { createStatusTable, createCompiler, type TestOptions } from '#test/support/extensions.ts';
 

@@ -21,7 +21,7 @@ import { routeFindings } from './route-findings.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { originsOf } from './origins.ts';
 import { stepsOf, summaryOf } from './steps.ts';
 import type { BadInput, Why, WhyAnswer, WhyQuestion } from './types.ts';

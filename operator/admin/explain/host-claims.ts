@@ -6,7 +6,7 @@ import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { ReadOptions, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { whyNotOurs } from './not-ours.ts';
 
 /** The maximum number of lines shown. */

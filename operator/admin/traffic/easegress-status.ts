@@ -9,7 +9,7 @@ import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
 import type { ReadOptions, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import type { Store } from '#operator/control/store.ts';
 import { scopeOfUnit, parsePoolTitle } from '#proxy/common/contract/units/names.ts';
 import { faultIn } from './fault.ts';

@@ -1,6 +1,6 @@
 import { keyOf } from '#operator/resources/object.ts';
 import { intendedReasons, type Condition } from '#operator/control/status/conditions.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { objectOf, type Units } from './names.ts';
 
 /** Why the object of a unit is not served as it specifies. Empty if it is. */

@@ -2,7 +2,7 @@
 
 import { sumStats, type TrafficStats, type Rate } from './stats.ts';
 import type { AskFleet, MissingAnswer } from '#operator/fleet/publish/ask-fleet.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import type { Store } from '#operator/control/store.ts';
 import { lacksDegraded, overloadKind, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';

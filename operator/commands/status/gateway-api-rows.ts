@@ -1,7 +1,7 @@
 // Reads the status that the operator stored in an object of the Gateway API, for `easegress status`.
 
 import { z } from 'zod';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { inUseType } from '#operator/dialects/gateway-api/status/describe.ts';
 import { type ConditionRow, conditionRow } from '../input/read-debug.ts';
 

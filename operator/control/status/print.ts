@@ -3,7 +3,7 @@
 
 import { visible } from '#proxy/common/primitives/text/control-characters.ts';
 import { type Condition, conditionReasons, conditionTypes, findingText } from './conditions.ts';
-import type { ObjectStatus } from './status.ts';
+import type { ObjectStatus } from './object-status.ts';
 
 const maxFindings = 10;
 

@@ -10,7 +10,8 @@ import type { Store } from '#operator/control/store.ts';
 import type { Timer } from '#proxy/common/process/clock.ts';
 import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
 import { printChanges } from './print.ts';
-import type { ObjectStatus, StatusChange, StatusTable } from './status.ts';
+import type { ObjectStatus } from './object-status.ts';
+import type { StatusChange, StatusTable } from './status.ts';
 
 export interface ReporterParts {
   readonly statuses: StatusTable;

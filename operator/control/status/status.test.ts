@@ -4,7 +4,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 import type { ObjectChange } from '#operator/control/store.ts';
 import type { AckState, SessionAcks } from '#operator/fleet/publish/acks.ts';
 import { printChanges } from './print.ts';
-import { type ObjectStatus } from './status.ts';
+import type { ObjectStatus } from './object-status.ts';
 import { createCompiler, createStatusTable } from '#test/support/extensions.ts';
 
 const object = (kind: string, name: string, spec: Record<string, unknown>, generation = 1): RawObject => ({

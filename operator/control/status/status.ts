@@ -17,20 +17,9 @@ import { type AckState, noAcks } from '#operator/fleet/publish/acks.ts';
 import { BackendIndex } from './backend-index.ts';
 import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
+import type { Described, ObjectStatus } from './object-status.ts';
 import { statusOfWait } from './waits.ts';
 import { UnitIndex } from './unit-index.ts';
-
-/** An extension can declare a further field for its writer. */
-export interface Described {
-  readonly conditions: readonly Condition[];
-  /** The rest of `status`, for kinds that have more than conditions. Null = not known yet, so nothing is written. */
-  readonly fields?: Readonly<Record<string, unknown>> | null;
-}
-
-export interface ObjectStatus extends Described {
-  readonly object: ObjectKey;
-  readonly diagnostics: readonly Diagnostic[];
-}
 
 /** Computes the status of kinds that depend on more than findings and acks. */
 export interface KindStatus {

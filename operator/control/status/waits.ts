@@ -6,7 +6,7 @@ import { ownGroup } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { parseKey, titleOf } from '#operator/resources/object.ts';
 import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
-import type { ObjectStatus } from './status.ts';
+import type { ObjectStatus } from './object-status.ts';
 
 const unknownTypes = [conditionTypes.accepted, conditionTypes.resolvedRefs, conditionTypes.programmed];
 

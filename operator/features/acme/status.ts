@@ -10,7 +10,7 @@ import {
   conditionsOf,
 } from '#operator/control/status/conditions.ts';
 import { conditionsSummary } from '#operator/control/status/print.ts';
-import type { Described, ObjectStatus } from '#operator/control/status/status.ts';
+import type { Described, ObjectStatus } from '#operator/control/status/object-status.ts';
 import { Inventory, formatTime } from './inventory.ts';
 import { Renewer } from './renewer.ts';
 

@@ -3,7 +3,8 @@
 import { z } from 'zod';
 import { mqttPortClaims } from '#operator/compile/engine/inputs.ts';
 import { conditionsOf, type ConditionInput } from '#operator/control/status/conditions.ts';
-import type { StatusChange, Described, KindStatus } from '#operator/control/status/status.ts';
+import type { Described } from '#operator/control/status/object-status.ts';
+import type { StatusChange, KindStatus } from '#operator/control/status/status.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { brokerUnitName } from '#proxy/common/contract/units/broker-unit.ts';

@@ -3,15 +3,13 @@
 
 import type { Revocation } from '#proxy/common/process/reauthorizer.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import type { Body, BodySink, Exchange, Peer, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { Body, BodySink, Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { grpcTrailers } from '#proxy/protocols/exchange/grpc.ts';
 import { grpcStatusIn } from '#proxy/protocols/exchange/outcome.ts';
 import type { GrpcStatus } from './grpc-status.ts';
+import type { CallJudge } from './listener-runtime.ts';
 import { endEarly, type LimitedRequest } from './request-limits.ts';
 import type { OpenTunnel } from './tunnels.ts';
-
-/** Returns why a new call with this head would be refused, or null. It may change `head`. */
-export type CallJudge = (head: RequestHead, peer: Peer) => string | null;
 
 /** The part of a RequestRun that is needed here. The fields are explained there. */
 interface RunningCall extends LimitedRequest {

@@ -2,7 +2,7 @@
 // logs.
 
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
-import type { Body, Peer, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import type { RequestCount } from '#proxy/listeners/stats.ts';
 import type { Transport } from '#proxy/listeners/transport.ts';
@@ -13,7 +13,6 @@ import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import type { HostTable } from '#proxy/router/hosts/host-table.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
-import type { CallJudge } from './incoming-call.ts';
 import type { Tunnels } from './tunnels.ts';
 
 /** Reason for shedding load: the thread's memory, the port's concurrent requests, or the address's memory share. */
@@ -33,6 +32,9 @@ export interface OwnFailure {
 
 /** May change the head of the response, and returns its body. */
 export type DescribeFailure = (head: ResponseHead, failure: OwnFailure) => Body | null;
+
+/** Returns why a new call with this head would be refused, or null. It may change `head`. */
+export type CallJudge = (head: RequestHead, peer: Peer) => string | null;
 
 export interface ListenerRuntime {
   /** Name of the listener unit. */

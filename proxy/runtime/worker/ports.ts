@@ -27,8 +27,7 @@ import { type AddressTrust, addressTrustOf } from '#proxy/router/clients/real-ip
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
-import type { CallJudge } from '#proxy/runtime/request/incoming-call.ts';
-import type { DescribeFailure, PortState, ShedRequest } from '#proxy/runtime/request/listener-runtime.ts';
+import type { CallJudge, DescribeFailure, PortState, ShedRequest } from '#proxy/runtime/request/listener-runtime.ts';
 import { createRequestHandler } from '#proxy/runtime/request/request.ts';
 import type { Tunnels } from '#proxy/runtime/request/tunnels.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';

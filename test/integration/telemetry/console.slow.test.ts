@@ -52,7 +52,7 @@ beforeAll(async () => {
     route('/typo', 'ecko'),
   ];
   const now = Date.now();
-  const validity = { from: new Date(now - 60_000), to: new Date(now + 10.5 * 86_400_000) };
+  const validity = { from: new Date(now - 80 * 86_400_000), to: new Date(now + 10.5 * 86_400_000) };
   const pair = issueServer(createAuthority('Test CA', validity), 'Test CA', ['shop.test'], validity);
   const objects = manifest(
     server('web', port, paths),

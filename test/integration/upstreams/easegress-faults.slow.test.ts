@@ -75,7 +75,7 @@ describe('clients that hang up', () => {
     const calls = lines.filter((text) => text.startsWith('easegress_upstream_requests_total{'));
     expect(calls.find((text) => text.includes('code_class="none"'))).toMatch(/ 64$/);
     expect(calls.some((text) => text.includes('code_class="2xx"'))).toBe(true);
-    expect(calls.filter((text) => text.includes('code_class="5xx"'))).toEqual([]);
+    expect(calls.find((text) => text.includes('code_class="5xx"'))).toMatch(/ 0$/);
   });
 });
 

@@ -21,6 +21,7 @@ const flipped: Readonly<Record<string, unknown>> = {
   'image.architectures': ['arm64'],
   'ingressClass.controllerValue': 'example.com/controller',
   'ingressPorts.http': 'other',
+  'proxy.autoscaling.targetCPUUtilizationPercentage': 55,
   'ingressPorts.https': 'others',
   'nginxClass.config': { hsts: false },
   'nginxClass.tcpServices': 'a/b',

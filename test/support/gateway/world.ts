@@ -24,7 +24,7 @@ import { type Control, startControl } from '#operator/control/control.ts';
 import { startFolderControl } from '#operator/startup/folder-control.ts';
 import { localSource } from '#operator/commands/run/local-source.ts';
 import type { Condition } from '#operator/control/status/conditions.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { ask, get, type Answer } from '../clients/answers.ts';
 import { watchedLog } from '../logged-errors.ts';
 import { portStep, reservePort } from '../ports.ts';

@@ -9,7 +9,7 @@ import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { type Condition, conditionReasons, conditionTypes, rejectionText } from '../conditions.ts';
-import type { ObjectStatus } from '../status.ts';
+import type { ObjectStatus } from '../object-status.ts';
 import {
   eventBody,
   eventKey,

@@ -6,7 +6,8 @@ import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import type { ObjectStatus, StatusTable } from '../status.ts';
+import type { ObjectStatus } from '../object-status.ts';
+import type { StatusTable } from '../status.ts';
 import type { PublishedAddress } from './addresses.ts';
 import type { Attempt } from '#operator/kubernetes/writes/write-queue.ts';
 

@@ -20,7 +20,7 @@ import { type GatewayDetails, unless } from './describe.ts';
 import { assignAddresses, type AvailableAddresses } from './addresses.ts';
 import { supportedFeatures } from './features.ts';
 import { withFindings } from './findings.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import type { PublishedAddress } from '#operator/control/status/writing/addresses.ts';
 import type { BundleWatch } from './bundle-watch.ts';
 import { aboutProxies } from '#operator/control/status/writing/status-body.ts';

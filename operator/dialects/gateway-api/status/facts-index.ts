@@ -19,7 +19,7 @@ import {
   type GatewayApiStatus,
 } from './describe.ts';
 
-declare module '#operator/control/status/status.ts' {
+declare module '#operator/control/status/object-status.ts' {
   interface Described {
     /** For objects of the Gateway API that are ours. `conditions` is then a summary. */
     readonly gatewayApi?: GatewayApiStatus;

@@ -3,7 +3,7 @@
 import { gatewayApiKinds } from '../resources/shared.ts';
 import { programmedHolder } from './body.ts';
 import { concerns } from './findings.ts';
-import type { ObjectStatus } from '#operator/control/status/status.ts';
+import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { BundleWatch } from './bundle-watch.ts';
 import { gatewayApiWrite, type GatewayApiOptions } from './desired.ts';
 import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/control/status/writing/kind-writer.ts';

@@ -15,7 +15,7 @@ import {
   type ConditionType,
 } from '#operator/control/status/conditions.ts';
 import { conditionsSummary } from '#operator/control/status/print.ts';
-import type { Described, ObjectStatus } from '#operator/control/status/status.ts';
+import type { Described, ObjectStatus } from '#operator/control/status/object-status.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Instances, Problem } from './backend.ts';

@@ -9,7 +9,7 @@ import {
   conditionTypes,
 } from '#operator/control/status/conditions.ts';
 import { conditionsSummary } from '#operator/control/status/print.ts';
-import type { Described, ObjectStatus } from '#operator/control/status/status.ts';
+import type { Described, ObjectStatus } from '#operator/control/status/object-status.ts';
 import type { Counts, RegistryState } from './watcher.ts';
 
 export type FurtherCondition = Omit<Condition, 'observedGeneration'>;

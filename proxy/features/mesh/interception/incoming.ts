@@ -16,7 +16,7 @@ import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import type { StreamConnection } from '#proxy/listeners/stream-connection.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ExchangeHandler, Peer, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
-import type { CallJudge } from '#proxy/runtime/request/incoming-call.ts';
+import type { CallJudge } from '#proxy/runtime/request/listener-runtime.ts';
 import type { OpenTunnel } from '#proxy/runtime/request/tunnels.ts';
 import type { ClientTargets } from '#proxy/upstream/connections/relayed-pool.ts';
 import type { OpenAs } from './caller-address.ts';

@@ -3,7 +3,7 @@
 import { isForbiddingPipeline } from '#proxy/common/contract/units/names.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
-import type { CallJudge } from '#proxy/runtime/request/incoming-call.ts';
+import type { CallJudge } from '#proxy/runtime/request/listener-runtime.ts';
 import type { Hosts } from '#proxy/runtime/worker/routes.ts';
 
 export function judgeByRules(hosts: Hosts): CallJudge {
