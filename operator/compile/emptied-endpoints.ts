@@ -12,7 +12,7 @@ import type { CompiledUnit } from './result.ts';
 export type WaitingEdits = () => readonly CompileChange[];
 
 /** Returns those of the `offered` units that would take the last endpoint from a route which may be about to change. */
-export function emptiedTooEarly(
+export function endpointsToHoldBack(
   offered: Iterable<CompiledUnit>,
   published: ReadonlyMap<string, CompiledUnit>,
   waitingEdits: WaitingEdits,

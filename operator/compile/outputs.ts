@@ -2,7 +2,7 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { emptiedTooEarly, type WaitingEdits } from './emptied-endpoints.ts';
+import { endpointsToHoldBack, type WaitingEdits } from './emptied-endpoints.ts';
 import { type Output, sameUnit } from './engine/emit.ts';
 import type { CellChange } from './engine/graph.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
@@ -51,7 +51,7 @@ export function createOutputs() {
   };
   /** Takes the endpoints that must wait for an edit out of `upserts`. The next update offers them again. */
   const withhold = (upserts: Map<string, CompiledUnit>, edits: WaitingEdits): void => {
-    for (const emptied of emptiedTooEarly(upserts.values(), units, edits)) {
+    for (const emptied of endpointsToHoldBack(upserts.values(), units, edits)) {
       const { name } = emptied.unit;
       if (!overtaken.has(name)) overtaken.set(name, emptied);
       upserts.delete(name);

@@ -57,7 +57,7 @@ export async function measureScale({ dir, short }: Settings): Promise<Figure[]> 
   ];
 }
 
-/** A row of the table in docs/operations/sizing.md. */
+/** The time and memory of a cold start. The sizing guide links to these figures. */
 function sizing(size: number, { seconds, operator, proxy }: Costs): Figure {
   const both = ({ rest, peak }: Memory): string => `${shown(rest)}, ${shown(peak, ' MiB')}`;
   return {

@@ -13,7 +13,15 @@ import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { readAnswers, type AskFleet, type FleetAnswers } from '#operator/fleet/publish/ask-fleet.ts';
 import { originsOf } from './origins.ts';
-import type { BadInput, Failures, FailuresQuestion, Sample, SampleQuestion, ShownRequest, Silent } from './types.ts';
+import type {
+  BadInput,
+  Failures,
+  FailuresQuestion,
+  Sample,
+  SampleQuestion,
+  ShownRequest,
+  MissingAnswer,
+} from './types.ts';
 import { pipelinesOfPath } from '#proxy/common/contract/units/references.ts';
 
 type Units = ReadonlyMap<string, CompiledUnit>;
@@ -32,7 +40,7 @@ export async function readFailures(deps: RequestsDeps, { kind }: FailuresQuestio
   const known = failuresOf.get(result);
   if (known !== undefined) return known;
   const read = readAnswers(result, failuresAnswer);
-  const failures = { requests: merged(read, deps.compiler.units(), Infinity), missing: silent(read) };
+  const failures = { requests: merged(read, deps.compiler.units(), Infinity), missing: missingAnswers(read) };
   failuresOf.set(result, failures);
   return failures;
 }
@@ -58,7 +66,7 @@ export async function readSample(deps: RequestsDeps, question: SampleQuestion): 
   const sample = {
     requests: merged(read, deps.compiler.units(), shownSamples),
     counts: { seen: sum('seen'), matched: sum('matched'), dropped: sum('dropped'), skipped: sum('skipped') },
-    missing: silent(read),
+    missing: missingAnswers(read),
   };
   samplesOf.set(result, sample);
   return sample;
@@ -98,6 +106,6 @@ function merged({ answers }: FleetAnswers<{ requests: SeenRequest[] }>, units: U
     });
 }
 
-function silent({ missing }: FleetAnswers): Silent[] {
+function missingAnswers({ missing }: FleetAnswers): MissingAnswer[] {
   return missing.map(({ who, reason }) => ({ who, reason }));
 }

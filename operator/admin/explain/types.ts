@@ -86,7 +86,8 @@ export interface ShownRequest extends SeenRequest {
   readonly pipelineObjects: readonly Origin[];
 }
 
-export interface Silent {
+/** A proxy or an operator that has not answered a question to the fleet. */
+export interface MissingAnswer {
   readonly who: string;
   readonly reason: string;
 }
@@ -94,7 +95,7 @@ export interface Silent {
 export interface Failures {
   /** Newest first. There can be more than 100: filter them by the viewer's rights, then take `shownFailures`. */
   readonly requests: readonly ShownRequest[];
-  readonly missing: readonly Silent[];
+  readonly missing: readonly MissingAnswer[];
 }
 
 export interface FailuresQuestion {
@@ -122,5 +123,5 @@ export interface Sample {
     /** Requests that were not compared, because the filter had used up its CPU time. */
     readonly skipped: number;
   };
-  readonly missing: readonly Silent[];
+  readonly missing: readonly MissingAnswer[];
 }

@@ -3,7 +3,12 @@
 // clock tick. A finding gives the date rather than the days left, so its text stays stable.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { type Expiring, expiringIn, expiringUses, isRenewalOverdue } from '#proxy/common/contract/units/expiring.ts';
+import {
+  type Expiring,
+  expiringIn,
+  expiringCredentials,
+  isRenewalOverdue,
+} from '#proxy/common/contract/units/expiring.ts';
 import type { AnyUnit, Origin, Unit } from '#proxy/common/contract/units/units.ts';
 import { ManyMap } from '#proxy/common/primitives/collections.ts';
 import type { Period } from '#proxy/common/primitives/crypto/validity.ts';
@@ -152,7 +157,7 @@ function soleSecretOf(unit: AnyUnit | null | undefined): Origin | undefined {
 function noticesOf({ unit, expiring }: Watched, now: number): Notice[] {
   if (unit?.kind !== 'certificate') {
     const overdue = expiring.filter((each) => isRenewalOverdue(each, now));
-    return overdue.map((each) => endNotice(each, now, { title: expiringUses[each.use].title, path: 'spec' }));
+    return overdue.map((each) => endNotice(each, now, { title: expiringCredentials[each.use].title, path: 'spec' }));
   }
   const { content } = unit;
   if (now < content.notBefore) {

@@ -95,7 +95,7 @@ export interface Reassignment {
   readonly namespace: string;
 }
 
-/** For a reassignment that conflicts with the leader's writes. */
+/** How often a reassignment is tried. Its write fails with a conflict if the leader has changed the same record. */
 export const maxAttempts = 10;
 
 /** The entry goes into a new round, so that it displaces no holder of an overlapping area. */

@@ -1,7 +1,7 @@
 // The metrics of the AI gateway, and those with Easegress's names. A series appears once it is above zero.
 
 import { sumUsage, usageCell, usageHistograms, type UsageRow } from '#proxy/common/contract/reports/ai-usage.ts';
-import { type CellMetric, countedText } from '#proxy/common/process/metrics/cell-histogram.ts';
+import { type CellMetric, formatCells } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { familyHead, type Format, labelText } from '#proxy/common/process/metrics/exposition.ts';
 
 const counter = (name: string, cell: keyof typeof usageCell, help: string): CellMetric => ({
@@ -42,7 +42,7 @@ export function* usageText(rows: readonly UsageRow[], format: Format, instanceNa
       yield familyHead(metric, 'cell' in metric ? 'counter' : 'histogram', format);
       const total = 'cell' in metric ? metric.cell : metric.first + metric.bounds.length + 1;
       for (const { labels, cells } of sums)
-        yield cells[total] === 0 ? '' : countedText(metric, formatLabels(labels), (at) => cells[at] ?? 0);
+        yield cells[total] === 0 ? '' : formatCells(metric, formatLabels(labels), (at) => cells[at] ?? 0);
     }
   }
   if (rows.length === 0) return;

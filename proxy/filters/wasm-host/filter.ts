@@ -47,7 +47,7 @@ export const wasmHost = defineFilter({
     const { code, digest, maxMemoryMiB } = spec;
     const use = { tenant: scope.tenant, maxMemoryMiB, digest };
     const activation = Promise.withResolvers<void>();
-    const start = starter(spec, scope, activation.promise);
+    const start = runnableFactory(spec, scope, activation.promise);
     const loaded = isUrl(code) ? loadedModule(use) : await loadModule(storedModule(spec, scope), use);
     const source = loaded === undefined ? download(spec, scope, use, start) : { program: await start(loaded) };
     return new WasmHost(source, spec, scope, activation.resolve);
@@ -68,7 +68,7 @@ function storedModule({ code }: WasmHostSpec, scope: FilterScope): Buffer {
   return valueFrom === null ? Buffer.from(scope.value(code), 'base64') : scope.bytes({ valueFrom });
 }
 
-function starter(spec: WasmHostSpec, scope: FilterScope, activation: Promise<void>): Start {
+function runnableFactory(spec: WasmHostSpec, scope: FilterScope, activation: Promise<void>): Start {
   const { version = '', values = {} } = spec.sharedData ?? {};
   const configuration = spec.configuration === undefined ? null : scope.bytes(spec.configuration);
   const resolved = { ...spec, parameters: credentialTexts(scope, spec.parameters) };

@@ -15,6 +15,10 @@ export const requestMs = 0.08;
 export const longTurnMs = 120;
 /** A host in a rush is still served when other work makes every turn long. */
 const leastShareMs = 1;
+/** After a long turn, the share is cut so that the next turn takes about this fraction of `longTurnMs`. */
+const aimedTurnShare = 0.8;
+/** After a short turn, the share grows by this factor, and so doubles in five turns. */
+const shareGrowth = 1.15;
 
 export class HostQueue extends WaitQueue {
   readonly host: string;
@@ -49,8 +53,8 @@ export class HostQueue extends WaitQueue {
   }
 
   /**
-   * Clients have recently left the host's queue. That outlasts forgetDepartures(), because the queue of a rush is often
-   * empty for a moment while its clients wait for their handshakes.
+   * Whether clients have recently left the host's queue. forgetDepartures() does not reset this state, because the queue
+   * of a rush is often empty for a moment while its clients wait for their handshakes.
    */
   isInRush(now: number): boolean {
     return now - this.lostClientsAt < givingUpMs;
@@ -62,7 +66,7 @@ export class HostQueue extends WaitQueue {
    */
   fitShare(turnMs: number, now: number): void {
     if (this.departures >= fewDepartures || this.prefersNewest(now)) this.lostClientsAt = now;
-    const factor = turnMs > longTurnMs ? (0.8 * longTurnMs) / turnMs : 1.15;
+    const factor = turnMs > longTurnMs ? (aimedTurnShare * longTurnMs) / turnMs : shareGrowth;
     const fittedMs = this.isInRush(now) ? Math.max(leastShareMs, this.maxShareMs * factor) : sliceMs;
     this.maxShareMs = Math.min(fittedMs, sliceMs / 2);
   }

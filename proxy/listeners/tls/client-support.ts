@@ -44,7 +44,7 @@ export function supportBySchemes(offered: readonly number[]): KeySupport {
 }
 
 /** `hello` has the records of a complete ClientHello. */
-export function supportIn(hello: Buffer, port: Pick<TlsContent, 'maxVersion' | 'ciphers'>): KeySupport {
+export function supportByClientHello(hello: Buffer, port: Pick<TlsContent, 'maxVersion' | 'ciphers'>): KeySupport {
   const offer = offerIn(hello);
   if (port.maxVersion === 'TLSv1.3' && offer.versions.includes(tls13)) return supportBySchemes(offer.schemes);
   return (type) => suitsTls12(type, offer, port.ciphers);

@@ -37,7 +37,7 @@ import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
 import { serverNameIn } from './client-hello.ts';
-import { type KeySupport, supportIn } from './client-support.ts';
+import { type KeySupport, supportByClientHello } from './client-support.ts';
 import { ClientVerifier } from './client-verifier.ts';
 import { failureOf, type HandshakeFailure } from './handshake-failure.ts';
 import { alpnNames } from '../protocols.ts';
@@ -407,7 +407,7 @@ export class TlsAcceptor {
     if (this.deps.certificates.hasKeyChoice?.() !== true || !(socket instanceof TLSSocket)) return undefined;
     const raw = this.pending.get(keyOf(socket) ?? '');
     const hello = raw && this.hellos.get(raw);
-    return hello && supportIn(hello, this.content);
+    return hello && supportByClientHello(hello, this.content);
   }
 
   private createContext(served: ServedCertificate): SecureContext | null {

@@ -64,7 +64,7 @@ export class StepNotices {
   /** Publishes a notice about a step that makes no call, and returns `result`. */
   withoutCall(ctx: Context, result: Shortcut | 'buildErr', error = ''): string {
     if (!isObserved()) return result;
-    // The output can only hide a reused token in later calls if it has seen that token.
+    // The notice includes a reused response, so that `--show-steps` learns the token and can mask it in later calls.
     showResponse(result === 'reused' ? ctx.response : null, (response) =>
       this.publish(ctx, { step: this.names.step, request: null, response, result, error, durationMs: 0 }),
     );

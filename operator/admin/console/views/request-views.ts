@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { parseFilter, type RequestFilter } from '#proxy/common/contract/reports/request-filter.ts';
 import { shownFailures } from '#proxy/common/contract/reports/seen-requests.ts';
 import { readFailures, readSample } from '#operator/admin/explain/requests.ts';
-import type { Sample, ShownRequest, Silent } from '#operator/admin/explain/types.ts';
+import type { Sample, ShownRequest, MissingAnswer } from '#operator/admin/explain/types.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { RequestList, RequestRow } from '../api.ts';
 import { maySee } from './catalogue.ts';
@@ -85,7 +85,7 @@ async function sampleFor(context: ViewContext, filter: string): Promise<Sample> 
 
 async function listOf(
   context: ViewContext,
-  { requests, missing }: { readonly requests: readonly ShownRequest[]; readonly missing: readonly Silent[] },
+  { requests, missing }: { readonly requests: readonly ShownRequest[]; readonly missing: readonly MissingAnswer[] },
   dropped: number,
 ): Promise<RequestList> {
   const { rights, control } = context;

@@ -8,7 +8,7 @@ import { isElsewhere, sourceId } from '../../primitives/schema/sourced-text.ts';
 import { filterTlsPaths } from './filter-tls.ts';
 
 /** The keys appear in the labels of metrics, and the titles in findings. */
-export const expiringUses = {
+export const expiringCredentials = {
   'client-ca': { kind: 'ca', title: 'the last CA for client certificates' },
   crl: { kind: 'crl', title: 'the revocation list' },
   'backend-ca': { kind: 'ca', title: 'the last CA for verifying a server' },
@@ -16,7 +16,7 @@ export const expiringUses = {
 } as const;
 
 export interface Expiring extends Period {
-  readonly use: keyof typeof expiringUses;
+  readonly use: keyof typeof expiringCredentials;
 }
 
 /** `content` need not be valid, because the main thread of a proxy does not validate units. */
@@ -71,7 +71,7 @@ function ofFilter(filter: unknown): Expiring[] {
 }
 
 function expiringOfPem(use: Expiring['use'], text: unknown): Expiring[] {
-  const period = typeof text === 'string' && text !== '' ? validityOf(text, expiringUses[use].kind) : undefined;
+  const period = typeof text === 'string' && text !== '' ? validityOf(text, expiringCredentials[use].kind) : undefined;
   return period === undefined ? [] : [{ use, ...period }];
 }
 

@@ -28,7 +28,8 @@ export function countOf({ first, bounds }: CellHistogram, value: (cell: number) 
   return total;
 }
 
-export function countedText(metric: CellMetric, labels: string, value: (cell: number) => number): string {
+/** The lines of one counter or histogram in Prometheus's text format. `value` reads a cell by its index. */
+export function formatCells(metric: CellMetric, labels: string, value: (cell: number) => number): string {
   if ('cell' in metric) return `${metric.name}{${labels}} ${value(metric.cell)}\n`;
   const { name, first, bounds } = metric;
   let total = 0;

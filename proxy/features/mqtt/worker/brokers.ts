@@ -120,13 +120,13 @@ export class Brokers {
 
 /** Throws if the ACL file has a fault. The former version then keeps running, without the logins that were withdrawn. */
 async function prepareBroker(configured: BrokerService, former: RunningBroker | undefined) {
-  const { prepareService, starter } = await import('./running-broker.ts');
+  const { prepareService, loadBrokerFactory } = await import('./running-broker.ts');
   const service = prepareService(configured);
   if (service.aclFault !== undefined) {
     former?.withdrawLogins(service);
     throw new Error(`line ${service.aclFault.line} of \`aclFile\` ${service.aclFault.text}`);
   }
-  return { service, start: await starter(service) };
+  return { service, start: await loadBrokerFactory(service) };
 }
 
 function mqttPeerOf(socket: Socket): Peer {

@@ -60,7 +60,9 @@ export function prepareService(service: BrokerService): PreparedService {
 }
 
 /** Loads what the service needs. The returned function takes the object's `namespace/name` and starts the broker. */
-export async function starter(service: PreparedService): Promise<(object: string, deps: RunningDeps) => RunningBroker> {
+export async function loadBrokerFactory(
+  service: PreparedService,
+): Promise<(object: string, deps: RunningDeps) => RunningBroker> {
   if (service.sqlite) {
     const { SqliteStore } = await import('../sqlite/sqlite-store.ts');
     return (object, deps) => {

@@ -13,7 +13,7 @@ import {
   type Format,
   type MetricHelp,
 } from '#proxy/common/process/metrics/exposition.ts';
-import { type CellMetric, countedText } from '#proxy/common/process/metrics/cell-histogram.ts';
+import { type CellMetric, formatCells } from '#proxy/common/process/metrics/cell-histogram.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { CustomFamily } from '#proxy/common/process/metrics/series-table.ts';
 import type { Row } from '#proxy/common/process/metrics/series-text.ts';
@@ -64,7 +64,7 @@ export function registerEasegressMetrics(metrics: Metrics, { runtime, series }: 
     for (const metric of all) {
       yield familyHead(metric, 'cell' in metric ? 'counter' : 'histogram', format);
       for (const [labels, rows] of groups)
-        yield countedText(metric, `${common},${labels}`, (cell) => rows.reduce((sum, row) => sum + row.value(cell), 0));
+        yield formatCells(metric, `${common},${labels}`, (cell) => rows.reduce((sum, row) => sum + row.value(cell), 0));
     }
   }
   function* health(format: Format): Generator<string> {

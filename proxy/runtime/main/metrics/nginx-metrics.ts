@@ -4,7 +4,7 @@
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
-import { countedText, countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
+import { formatCells, countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { familyHead, type Format, labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { backendHistograms } from '#proxy/telemetry/metrics/backend-series.ts';
@@ -81,7 +81,7 @@ function* requestsText(backends: BackendSlots, controller: string, format: Forma
     yield familyHead(histogram, 'histogram', format);
     for (const [labels, same] of byLabels) {
       const value = summed(same);
-      yield countOf(histogram, value) === 0 ? '' : countedText(histogram, labels, value);
+      yield countOf(histogram, value) === 0 ? '' : formatCells(histogram, labels, value);
     }
   }
 }
