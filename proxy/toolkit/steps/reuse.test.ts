@@ -116,6 +116,26 @@ describe('a response that a later step rejects', () => {
     expect(source.calls).toBeGreaterThan(10);
   });
 
+  it.each([100, 1000, 15_000])('causes few calls if one in ten clients gets 401, with requests %i ms apart', (ms) => {
+    const { source, request } = tokenSource();
+    for (let count = 1; count * ms <= 3_600_000; count++) request(ms, [[crm, count % 10 !== 0]]);
+    expect(source.calls).toBeLessThanOrEqual(7);
+  });
+
+  it('is replaced at once if it has worked for long, and otherwise after 5 s of failures', () => {
+    const { request } = tokenSource();
+    request(0, [[crm, true]]);
+    request(60_000, [[crm, false]]);
+    const afterFirstFailure = request(0, [[crm, true]]);
+    request(60_000, [[crm, false]]);
+    const afterSecondFailure = request(5000, [[crm, false]]);
+    expect({ afterFirstFailure, afterSecondFailure, afterFiveSeconds: request(0) }).toEqual({
+      afterFirstFailure: 't2',
+      afterSecondFailure: 't2',
+      afterFiveSeconds: 't3',
+    });
+  });
+
   it('has the shortest pause again once the rejecting step has accepted a response', () => {
     const { source, request } = tokenSource();
     for (let second = 0; second < 3600; second++) request(1000, [[crm, false]]);

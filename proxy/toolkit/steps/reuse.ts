@@ -3,7 +3,8 @@
 //
 // A later step rejects the response if it gets 401 with it, or cannot be built from it. The next request then asks the
 // source again. Sources have quotas, so a pause follows, which doubles for as long as fresh responses are rejected too.
-// While the source fails, a rejected response still serves until it expires, because one client may have caused the 401.
+// A 401 may also be one client's fault, such as a wrong password, so a single 401 replaces a working response at most once
+// in the longest pause. While the source fails, a rejected response still serves until it expires.
 
 import { stepLimits } from '#proxy/common/contract/units/flow.ts';
 import { backOff } from '#proxy/common/primitives/back-off.ts';
@@ -32,6 +33,8 @@ interface Kept {
   readonly expiry: Expiry;
   /** The steps that have rejected this response, and have not accepted it since. */
   readonly rejecting: Set<object>;
+  /** For each step that has ever accepted this response, when its present run of failures began. Null if it has none. */
+  readonly failingSince: Map<object, number | null>;
 }
 
 export class ReusedResponse {
@@ -69,6 +72,8 @@ export class ReusedResponse {
     const { kept, failing } = this;
     return (step, isAccepted) => {
       if (kept === null || kept !== this.kept) return;
+      if (isAccepted) kept.failingSince.set(step, null);
+      else if (!this.confirmRejection(kept, step)) return;
       for (const steps of [kept.rejecting, failing]) {
         if (isAccepted) steps.delete(step);
         else steps.add(step);
@@ -85,6 +90,15 @@ export class ReusedResponse {
     if (isFirst && this.refusal !== null) this.share(this.refusal.outcome);
     else if (isFirst) this.fetch(ctx, send);
     return () => void waiting.delete(ctx);
+  }
+
+  /** Records a failure of `step`. Soon after a replacement, a step that has worked must keep failing for the shortest pause. */
+  private confirmRejection({ failingSince }: Kept, step: object): boolean {
+    if (!failingSince.has(step)) return true;
+    const now = this.clock.now();
+    const since = failingSince.get(step) ?? now;
+    failingSince.set(step, since);
+    return now - since >= reusePauseMs.least || now - this.replacedAt >= reusePauseMs.most;
   }
 
   private get isPaused(): boolean {
@@ -140,7 +154,8 @@ export class ReusedResponse {
     if (isError && askedMs !== null) this.refusal = { outcome: { ...outcome, response }, until };
     const former = this.unexpired();
     if (isError && former !== null) return { result: '', response: former.response, error: null };
-    this.kept = ms > 0 ? { response, expiry: expiryIn(ms, start.monotonic, start.wall), rejecting: new Set() } : null;
+    const expiry = expiryIn(ms, start.monotonic, start.wall);
+    this.kept = ms > 0 ? { response, expiry, rejecting: new Set(), failingSince: new Map() } : null;
     return outcome;
   }
 
