@@ -120,15 +120,21 @@ describe('a failed login', () => {
 });
 
 describe('a request without a session', () => {
-  const browserAgent = { 'User-Agent': 'Mozilla/5.0 (X11; Linux x86_64)' };
+  const browserAgent = {
+    'User-Agent': 'Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/150',
+  };
+  const firefoxAgent = { 'User-Agent': 'Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0' };
 
   it.each<[string, Record<string, string>, number]>([
     ['a page behind a service worker', { ...page, 'Sec-Fetch-Mode': 'same-origin' }, 302],
     ['a page over plain HTTP', { ...browserAgent, Accept: page.Accept }, 302],
     ['curl', { 'User-Agent': 'curl/8.5.0', Accept: '*/*' }, 302],
+    ['a link in Word', { 'User-Agent': 'Mozilla/4.0 (compatible; ms-office; MSOffice 16)', Accept: '*/*' }, 302],
+    ['PowerShell', { 'User-Agent': 'Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.1' }, 302],
     ['a script of the same origin', { 'Sec-Fetch-Mode': 'same-origin', Accept: '*/*' }, 401],
     ['a script that asks for HTML', { ...page, 'Sec-Fetch-Mode': 'cors' }, 401],
     ['a script over plain HTTP', { ...browserAgent, Accept: '*/*' }, 401],
+    ['a script of Firefox over plain HTTP', { ...firefoxAgent, Accept: '*/*' }, 401],
     ['an image over plain HTTP', { Accept: 'image/avif,*/*;q=0.8' }, 401],
     ['a WebSocket', { ...browserAgent, Upgrade: 'websocket' }, 401],
   ])('from %s gets %3$i', async (_, headers, status) => {

@@ -13,6 +13,9 @@ export interface RefusalPage {
   readonly link: { readonly text: string; readonly url: string } | null;
 }
 
+/** Office, PowerShell and uptime monitors call themselves `Mozilla/` too, but name no engine, and they follow redirects. */
+const browserEngine = /Gecko[)/]/;
+
 /** Like reject(), but a page navigation also gets the page. */
 export function rejectWithPage(
   ctx: RequestContext,
@@ -37,7 +40,7 @@ export function isNavigation(request: PipelineRequest): boolean {
   // Browsers send no Sec-Fetch-Mode over plain HTTP. Their navigations ask for HTML, while tools such as curl accept anything.
   const accept = headers.joined('accept');
   if (accept.includes('text/html')) return true;
-  return (accept === '' || accept === '*/*') && headers.get('user-agent')?.startsWith('Mozilla/') !== true;
+  return (accept === '' || accept === '*/*') && !browserEngine.test(headers.get('user-agent') ?? '');
 }
 
 function asksForHtml({ headers }: PipelineRequest): boolean {
