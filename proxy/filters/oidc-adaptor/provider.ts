@@ -112,6 +112,8 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
       ...lifetimeOf(issued(tokens), spec, former),
     };
     const info = await userInfoOf(session);
+    // Without an ID token, a session that loses these claims would go on without a user until its next refresh.
+    if (session.idToken === '' && info === 'absent') throw new LoginRefused('UserInfo refuses the refreshed token');
     const claims =
       newToken === undefined ? claimsWithOldToken(former, info) : claimsWithNewToken(newToken, info, former);
     return { ...session, ...claims };

@@ -201,7 +201,11 @@ describe('the claims after a refresh', () => {
     };
     expect(await groupsAt(11, 200, { id: 7, groups: ['staff'] })).toEqual(['staff']);
     expect(await groupsAt(22, 502, '<html>')).toEqual(['staff']);
-    expect(await groupsAt(33, 401, {})).toBeUndefined();
+    expect(await groupsAt(33, 200, { ok: false, error: 'ratelimited' })).toEqual(['staff']);
+    // Nothing else names the user, so a refusal needs a new login.
+    login.fail('/user', 403, {});
+    minutes = 44;
+    expect(locationOf(await browser.get('/'))).toContain(`${login.issuer}/auth`);
   });
 });
 

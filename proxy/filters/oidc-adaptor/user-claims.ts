@@ -34,7 +34,7 @@ export function claimsWithNewToken(idToken: string, info: UserInfo, former?: Wit
 /** The claims after a refresh without a new ID token, or from a provider that has no ID tokens. */
 export function claimsWithOldToken(former: WithClaims, info: UserInfo): SessionClaims {
   const { idToken, userInfo, sharedClaims: sharedBefore = [] } = former;
-  if (info === 'unavailable') return { userInfo, sharedClaims: sharedBefore };
+  if (info === 'unavailable' || isErrorBody(info, userInfo)) return { userInfo, sharedClaims: sharedBefore };
   const own = parse(payloadOf(idToken));
   if (info === 'absent') {
     // A value of the token that UserInfo has replaced or withdrawn is outdated, and must not return.
@@ -49,6 +49,12 @@ export function claimsWithOldToken(former: WithClaims, info: UserInfo): SessionC
 
 export function idClaimsOf(idToken: string): Mapping {
   return jsonObjectIn(payloadOf(idToken).toString());
+}
+
+/** Some providers without OpenID Connect, such as Slack, report a failure of UserInfo with the status 200. */
+function isErrorBody(info: UserInfo, formerClaims: string): boolean {
+  if (typeof info !== 'object' || formerClaims === '' || info['sub'] !== undefined || !info['error']) return false;
+  return !parse(Buffer.from(formerClaims, 'base64'))['error'];
 }
 
 function givenByUserInfo({ idToken, userInfo, sharedClaims = [] }: WithClaims): Mapping {
