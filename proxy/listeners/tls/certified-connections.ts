@@ -4,10 +4,17 @@
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { Reauthorizer, type Revocation } from '#proxy/common/process/reauthorizer.ts';
+import { collectYoung } from '#proxy/common/process/v8/collect.ts';
 import type { ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import { RawConnection } from '../raw-connection.ts';
 import { StreamConnection } from '../stream-connection.ts';
 import { ClientTrust } from './client-verifier.ts';
+
+/**
+ * Each judgement leaves a certificate for the garbage collector, which cannot see its native memory. Left to itself, the
+ * collector frees thousands of them in one pause of 50 ms or more.
+ */
+const judgementsPerCollection = 250;
 
 /** Whether the connection has no end of a request after which it could close. */
 export function isLasting(connection: ServedConnection): connection is RawConnection | StreamConnection {
@@ -20,6 +27,7 @@ export class CertifiedConnections {
   private tls: TlsContent | null = null;
   /** Created on demand, because revocation lists can be long. */
   private trust: ClientTrust | null = null;
+  private judgements = 0;
 
   constructor(open: ReadonlySet<ServedConnection>, log: Pick<Log, 'info'> | undefined) {
     this.reauthorizer = new Reauthorizer({ open, log, judge: (connection) => this.judge(connection), end });
@@ -39,6 +47,7 @@ export class CertifiedConnections {
   private refusalOf(connection: ServedConnection): string | null {
     const { tls } = this;
     if (tls === null || !isLasting(connection)) return null;
+    if (++this.judgements % judgementsPerCollection === 0) collectYoung();
     const trust = (this.trust ??= new ClientTrust(tls));
     if (connection instanceof RawConnection) return trust.refusalOf(connection.certificate);
     if (connection.peer.tls !== undefined) return trust.refusalOf(connection.peer.tls.certificate?.x509);
