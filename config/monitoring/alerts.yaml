@@ -114,6 +114,22 @@ groups:
           summary: "Subscribers of an MQTTProxy keep missing messages."
           description: "{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). Its log and its list of sessions name the subscribers that are absent or behind."
           runbook_url: docs/reference/mqtt-broker.md#full-queues
+      - alert: EasegressMqttSessionsFilling
+        expr: max by (namespace, job, mqttproxy) (easegress_mqtt_sessions_fill_ratio) > 0.8 or max by (namespace, job, mqttproxy) (easegress_mqtt_session_bytes_fill_ratio) > 0.6
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The sessions of an MQTTProxy approach their limit."
+          description: "{{ $labels.mqttproxy }} uses {{ $value | humanizePercentage }} of sessions.maxCount or sessions.maxBytes. Look for abandoned sessions, and lower sessions.maxExpiry or raise the limit."
+          runbook_url: docs/reference/mqtt-broker.md#memory
+      - alert: EasegressMqttRefusingClients
+        expr: sum by (namespace, job, mqttproxy, reason) (rate(easegress_mqtt_connects_refused_total{reason=~"quotaExceeded|unavailable"}[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "An MQTTProxy keeps refusing clients for a reason other than their login."
+          description: "{{ $labels.mqttproxy }} refuses clients ({{ $labels.reason }}). Its log names the limit that is reached, or what is unavailable."
+          runbook_url: docs/reference/mqtt-broker.md#log
       - alert: EasegressRegistryStale
         expr: max by (namespace, job, registry) (easegress_registry_stale_seconds) > 0
         for: 5m

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { alertRules, chartAlertRules } from './alerts.ts';
+import { alertRules, chartAlertRules } from './alert-files.ts';
 import { buildLock } from './build-lock.ts';
 import { commandsPage } from './commands-page.ts';
 import { checkBundle } from './crd-bundle.ts';

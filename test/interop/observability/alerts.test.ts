@@ -68,6 +68,14 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_mqtt_messages_dropped_total{mqttproxy="a",reason="queueFull"}': ['0+1', '9+0'],
     'easegress_mqtt_messages_dropped_total{mqttproxy="a",reason="expired"}': '0+1',
   },
+  EasegressMqttSessionsFilling: {
+    'easegress_mqtt_sessions_fill_ratio{mqttproxy="a"}': '0.7+0',
+    'easegress_mqtt_session_bytes_fill_ratio{mqttproxy="a"}': ['0.65+0', '0.5+0'],
+  },
+  EasegressMqttRefusingClients: {
+    'easegress_mqtt_connects_refused_total{mqttproxy="a",reason="quotaExceeded"}': ['0+1', '9+0'],
+    'easegress_mqtt_connects_refused_total{mqttproxy="a",reason="notAuthorized"}': '0+100',
+  },
   EasegressRegistryStale: { 'easegress_registry_stale_seconds{registry="a"}': ['0+60', '0+0'] },
   EasegressRegistryNotAnnouncing: {
     'easegress_registry_announcements_wanted{registry="a"}': '3+0',
