@@ -136,6 +136,15 @@ describe('a standby', () => {
     });
   });
 
+  it('cannot be an ExternalName, and the error names a remedy that a BackendPolicy can follow', () => {
+    const spec = { type: 'ExternalName', externalName: 'status.example' };
+    const page = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'page' }, spec };
+    const all = objectsFromYaml(manifest(...services, web, page, policy(app, { standby: to('page') })));
+    expect(compile(all, { portMode: 'files' }).diagnostics.get('BackendPolicy/default/p')).toMatchObject([
+      { code: 'ServiceNotFound', message: expect.stringContaining('use a Service with an EndpointSlice') },
+    ]);
+  });
+
   it('needs servers', () => {
     expect(compiled(proxying({ standby: {} })).findings).toEqual([
       'Pipeline/default/p InvalidPool spec.filters[0].pools[0].standby',

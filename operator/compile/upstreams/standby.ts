@@ -13,7 +13,7 @@ import type { Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
 import type { Place } from '../engine/inputs.ts';
 import { isGeneralTarget } from '../targets.ts';
-import { type ServiceReference, serviceNamed } from '../tenancy/references.ts';
+import { backendService, type ServiceReference, serviceNamed } from '../tenancy/references.ts';
 import type { PooledFilter } from './pooled-filter.ts';
 
 export interface StandbyPool {
@@ -54,7 +54,7 @@ export function standbyPoolOf(
     // A policy reports a missing Service itself.
     if ('missing' in resolved) return policy === undefined ? { found: [resolved.missing] } : none;
     const { namespace, name, port } = resolved.found;
-    // A policy for a whole route also covers the standby, if the route uses that Service too.
+    // A policy for a whole route covers all of its backends, and one of them may be the standby itself.
     if (namespace === home && name === main?.name && [port.port, port.name].includes(main.port)) return none;
     service = { ...standby.service, namespace };
     connection = filter.scope?.connectionTo?.({ namespace, name, port: port.port });
@@ -111,8 +111,14 @@ export function standbyServiceNamed(
   { object, path, from = object }: Place,
 ): ReturnType<typeof serviceNamed> {
   const { namespace } = from;
-  if ((reference.namespace || namespace) === namespace)
-    return serviceNamed(read, { ...reference, namespace }, { object, path: `${path}.service`, from });
-  const message = `a standby must be in the namespace ${namespace}, not in ${reference.namespace}; remove \`namespace\``;
-  return { missing: diagnostic('CrossNamespaceReference', object, `${path}.service.namespace`, message) };
+  if ((reference.namespace || namespace) !== namespace) {
+    const message = `a standby must be in the namespace ${namespace}, not in ${reference.namespace}; remove \`namespace\``;
+    return { missing: diagnostic('CrossNamespaceReference', object, `${path}.service.namespace`, message) };
+  }
+  // The usual remedies do not fit: a BackendPolicy has no `servers`, and a standby cannot be in another namespace.
+  if (backendService(read, namespace, reference)?.type === 'ExternalName') {
+    const message = `Service ${namespace}/${reference.name} is of type ExternalName, which cannot be a standby; use a Service with an EndpointSlice, or \`standby.servers\` in the pool of a Pipeline`;
+    return { missing: diagnostic('ServiceNotFound', object, `${path}.service.name`, message) };
+  }
+  return serviceNamed(read, { ...reference, namespace }, { object, path: `${path}.service`, from });
 }
