@@ -9,7 +9,10 @@ import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectWait } from './object-event.ts';
 
-/** Then the object is served with the outdated Secrets unread. A shorter wait would let a label and an edit close a route. */
+/**
+ * After this wait, the object is served, and its outdated Secrets count as unread for it, which closes its routes. A new
+ * label also makes a Secret outdated, so a shorter wait would let a label and an edit close a route on a busy API server.
+ */
 export const maxHoldMs = 30_000;
 /** Most waits end within milliseconds, and must not cause a write of the status. */
 const reportAfterMs = 1000;
@@ -84,6 +87,7 @@ export class HeldObjects implements Disposable {
     for (const { cancelTimers } of this.holds.values()) for (const cancel of cancelTimers) cancel();
   }
 
+  /** Serves this version of the object, or holds it until the content of its references is known. */
   private decide(key: string, version: Version): void {
     const { referenced, clock } = this.options;
     const outdated = (keys: readonly string[] = []): string[] => keys.filter((each) => referenced.isOutdated(each));

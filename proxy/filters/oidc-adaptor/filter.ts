@@ -71,7 +71,9 @@ class OidcAdaptor implements FilterInstance<Result> {
   private readonly logouts: Logouts | null;
   private readonly claimHeaders: ClaimHeaders;
   private readonly isPublic: (target: string) => boolean;
+  /** Logs a failure of the provider. */
   private readonly trouble: (error: unknown) => void;
+  /** Logs that a session does not fit into its cookies. */
   private readonly sizeTrouble: (error: unknown) => void;
 
   constructor(spec: OidcSpec, scope: FilterScope, provider: Provider) {
@@ -183,11 +185,11 @@ class OidcAdaptor implements FilterInstance<Result> {
     let session = former;
     // The second round is for an outcome that has waited so long for the browser that it needs a refresh itself.
     for (let round = 0; round < 2 && isDue(session); round++) {
-      const { outcome: ending, patience } = this.refreshes.of(session);
+      const { outcome: running, waitEnded } = this.refreshes.of(session);
       // The response may still carry the cookies if this request stops waiting for them.
-      void ending.then((ended) => (newCookies = typeof ended === 'object' ? ended.cookies : newCookies));
-      const early = await Promise.race([ending, patience]);
-      const outcome = early ?? (Date.now() < session.until ? 'unavailable' : await ending);
+      void running.then((result) => (newCookies = typeof result === 'object' ? result.cookies : newCookies));
+      const early = await Promise.race([running, waitEnded]);
+      const outcome = early ?? (Date.now() < session.until ? 'unavailable' : await running);
       if (typeof outcome === 'object') session = outcome.session;
       else if (Date.now() < session.until) break;
       else return outcome === 'refused' ? this.flow.begin(ctx) : this.flow.refuseForOutage(ctx);
@@ -208,6 +210,7 @@ class OidcAdaptor implements FilterInstance<Result> {
     }
   }
 
+  /** The `Set-Cookie` values for the session of a new login, or null if the session is too long. */
   private admit(ctx: RequestContext, session: Session): readonly string[] | null {
     const kept = this.keep(session);
     if (kept === null) return null;

@@ -50,9 +50,10 @@ const reasons = {
 
 export class LoginFlow {
   private readonly deps: LoginFlowDeps;
+  /** Counts the logins of all threads, so that consecutive logins use different login cookies. */
   private readonly turns: Counters;
   private readonly failures: Readonly<
-    Record<'nothing' | 'noPage' | 'unavailable' | 'tooLong' | 'unknown' | 'outside', Failure>
+    Record<'noRequest' | 'noNavigation' | 'unavailable' | 'tooLong' | 'unknownLogin' | 'outsideDomain', Failure>
   >;
 
   constructor(deps: LoginFlowDeps) {
@@ -63,8 +64,8 @@ export class LoginFlow {
     this.deps = deps;
     this.turns = deps.scope.shared('logins', 1);
     this.failures = {
-      nothing: failure(401, 'there is no request to check in this namespace', ''),
-      noPage: failure(401, 'there is no session, and only page navigations are redirected to the login page', ''),
+      noRequest: failure(401, 'there is no request to check in this namespace', ''),
+      noNavigation: failure(401, 'there is no session, and only page navigations are redirected to the login page', ''),
       unavailable: failure(
         503,
         'the identity provider is unavailable or sent an invalid response',
@@ -75,12 +76,12 @@ export class LoginFlow {
         'the tokens are too long for cookies; request fewer scopes or claims',
         'Your account has more data than a session can hold. Please tell your administrator.',
       ),
-      unknown: failure(
+      unknownLogin: failure(
         403,
         'the login cookie is missing or older than 10 minutes; logins must start on the scheme and host of `redirectURI`, or within `cookieDomain`',
         'The login has expired, or your browser has not kept its cookies.',
       ),
-      outside: failure(
+      outsideDomain: failure(
         403,
         'the host is outside `cookieDomain`, so browsers would not keep its session',
         'The login does not cover this host. Please tell your administrator.',
@@ -91,10 +92,10 @@ export class LoginFlow {
   /** Sends the browser to the provider's login page. */
   begin(ctx: RequestContext, wayBack?: string, isRetry = false): Filtered {
     const { site, provider, pending } = this.deps;
-    if (ctx.request === null) return this.refuse(ctx, this.failures.nothing, null);
-    if (!isNavigation(ctx.request)) return this.refuse(ctx, this.failures.noPage, null);
+    if (ctx.request === null) return this.refuse(ctx, this.failures.noRequest, null);
+    if (!isNavigation(ctx.request)) return this.refuse(ctx, this.failures.noNavigation, null);
     const target = wayBack ?? site.wayBackOf(ctx);
-    if (target === null) return this.refuse(ctx, this.failures.outside, null);
+    if (target === null) return this.refuse(ctx, this.failures.outsideDomain, null);
     const turn = Atomics.add(this.turns.words, 0, 1);
     const { login, cookies } = pending.begin(ctx.login.cookies, { target, turn, isRetry });
     const page = provider.loginPage(login, site.redirectOf(ctx));
@@ -113,11 +114,12 @@ export class LoginFlow {
     const login = pending.find(ctx.login.cookies, state);
     const isLoggedIn = session !== null && (login === null || Date.now() < session.until);
     const callback = { state, target: login?.target ?? '/', isLoggedIn };
+    // The user has reloaded the page of a failed login.
     if (login?.until === 0 && !isLoggedIn) return this.begin(ctx, login.target);
     if (login === null || Date.now() >= login.until) {
       // The login page was open for too long, or comes from a bookmark or another browser. Its code is never used.
       if (isLoggedIn || error !== null || !isFirstAttempt(state))
-        return this.fail(ctx, callback, this.failures.unknown);
+        return this.fail(ctx, callback, this.failures.unknownLogin);
       ctx.addTag('the login cookie is missing or expired; starting a new login');
       return this.begin(ctx, callback.target, true);
     }

@@ -25,7 +25,7 @@ export type RefreshOutcome = SessionWithCookies | 'refused' | 'unavailable';
 export interface Refresh {
   readonly outcome: Promise<RefreshOutcome>;
   /** Resolves with null when requests whose session is still valid should stop waiting for the outcome. */
-  readonly patience: Promise<null>;
+  readonly waitEnded: Promise<null>;
 }
 
 export interface RefreshDeps {
@@ -84,7 +84,7 @@ export class Refreshes {
       Date.now() < session.until ? now() + waitMs : Infinity,
     );
     const entry: Entry = {
-      patience: pause(this.deps, waitMs).then(() => null),
+      waitEnded: pause(this.deps, waitMs).then(() => null),
       until: null,
       outcome: shared.then(({ outcome, until }) => {
         this.outageUntil = outcome === 'unavailable' ? now() + outageMs : -Infinity;

@@ -73,7 +73,7 @@ class NameResolver implements Resolver {
   private readonly options: ResolverOptions;
   private readonly interval: number;
   private readonly concurrency: number;
-  /** Null = not looked up yet. */
+  /** The addresses of each name in use. Null = not looked up yet. */
   private readonly names = new Map<string, readonly string[] | null>();
   private readonly newNames = new Set<string>();
   private readonly queue = new Set<string>();
