@@ -23,7 +23,7 @@ export interface Revocation {
 
 export interface ReauthorizerDeps<T> {
   /** The owner adds and removes its connections. */
-  readonly open: ReadonlySet<T>;
+  readonly open: Iterable<T> & Pick<ReadonlySet<T>, 'has' | 'size'>;
   /** Returns null if the connection may stay. */
   judge(connection: T): Revocation | null;
   /** Called at most once for a connection. */

@@ -41,6 +41,7 @@ export type Endpoint = ReturnType<typeof endpointServers>[number];
 export const maxAttempts = 3;
 
 export class Session implements OpenTunnel {
+  slot = -1;
   /** The route's settings. Absent for an Ingress with TLS passthrough. */
   readonly stream: StreamContent | undefined;
   /** The endpoints unit that was picked. */

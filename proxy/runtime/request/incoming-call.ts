@@ -19,6 +19,7 @@ interface RunningCall extends LimitedRequest {
 }
 
 export class IncomingCall implements OpenTunnel {
+  slot = -1;
   private readonly run: RunningCall;
   private readonly refusalOf: CallJudge;
   private status = 0;

@@ -11,6 +11,7 @@ import type { OpenTunnel } from './tunnels.ts';
 type Hosts = Pick<HostTable<PipelineInstance>, 'choose' | 'route'>;
 
 export class RoutedTunnel implements OpenTunnel {
+  slot = -1;
   private readonly exchange: Exchange;
   private readonly hosts: Hosts;
   private readonly realIp: string;

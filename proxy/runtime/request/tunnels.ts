@@ -1,10 +1,11 @@
 // The lasting connections of a data thread that a route has admitted: tunnels, the connections of TCP, TLS and UDP routes,
 // and all that enters a sidecar. They survive changes of the configuration, unless their route no longer admits them.
 
+import { SlotSet, type Slotted } from '#proxy/common/primitives/slot-set.ts';
 import { Reauthorizer, type ReauthorizerDeps, type Revocation } from '#proxy/common/process/reauthorizer.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 
-export interface OpenTunnel {
+export interface OpenTunnel extends Slotted {
   /** Why the current routes would refuse the tunnel, or null. */
   judge(): Revocation | null;
   end(revocation: Revocation): void;
@@ -16,7 +17,7 @@ export interface OpenTunnel {
 const batchMs = 1000;
 
 export class Tunnels {
-  private readonly open = new Set<OpenTunnel>();
+  private readonly open = new SlotSet<OpenTunnel>();
   private readonly reauthorizer: Reauthorizer<OpenTunnel>;
   private readonly batchMs: number;
 

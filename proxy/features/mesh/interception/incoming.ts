@@ -121,6 +121,7 @@ export class IncomingInterceptor {
     const { tally, tunnels } = this.deps;
     if (connection.peer.tls !== undefined) tally.count('incoming', 'encrypted');
     const tunnel: OpenTunnel = {
+      slot: -1,
       judge: () => {
         const reason = this.refusalOf(connection.peer);
         return reason === null ? null : { reason, ends: 'atOnce' };
