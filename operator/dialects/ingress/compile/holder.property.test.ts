@@ -38,6 +38,8 @@ interface Site {
   /** `carried`: the valid certificate, which the Ingress lists for another host first. */
   readonly certificate?: keyof typeof pairs | 'missing' | 'carried' | undefined;
   readonly setting?: keyof typeof settings;
+  /** The value of our annotation `ignore`. */
+  readonly ignore?: string;
 }
 
 const objectsOf = (...documents: readonly object[]) => documents.flatMap((one) => readDocument(one, '').objects);
@@ -106,8 +108,9 @@ function sharedHost(tenancy: 'strict' | 'trusted', defaultCertificate?: string) 
   };
   return {
     ask,
+    create,
     /** Deletes the team's Ingress, and creates it with the path `/TEAM`. */
-    ingress(team: Team, { certificate, setting = 'none' }: Site = {}): void {
+    ingress(team: Team, { certificate, setting = 'none', ignore }: Site = {}): void {
       const spec: Record<string, unknown> = {};
       if (certificate !== undefined) spec['tls'] = [{ hosts: [host], secretName: certificate }];
       const document = nginxIngress('web', settings[setting], { host, paths: { [`/${team}`]: 'app' }, spec });
@@ -119,6 +122,8 @@ function sharedHost(tenancy: 'strict' | 'trusted', defaultCertificate?: string) 
           tls: [{ hosts, secretName: 'valid' }],
         });
       }
+      const { annotations } = document['metadata'] as { annotations: Record<string, string> };
+      if (ignore !== undefined) annotations['easegress.ingress.kubernetes.io/ignore'] = ignore;
       create(team, document);
     },
     /** The same for an HTTPRoute of `shop` with the path `/route`. */
@@ -145,6 +150,7 @@ const site = fc.record({
   setting: fc.constantFrom(...(Object.keys(settings) as (keyof typeof settings)[])),
 });
 const sites = fc.record({ platform: site, blog: site, shop: site });
+const protects = ({ setting = 'none' }: Site): boolean => ['clients', 'snippet'].includes(setting);
 const objectNames = [...teams, 'route'] as const;
 /** Every object in any order, and then some of them again. */
 const history = fc
@@ -169,18 +175,25 @@ function played(
 
 describe('a host with a recorded holder', () => {
   it('serves the same, in whatever order its objects are created, deleted and created again', async () => {
-    const outcome = (world: ReturnType<typeof sharedHost>) => ({
+    const hostWide = (world: ReturnType<typeof sharedHost>) => ({
+      certificate: world.ask('https', '/').certificate,
+      redirects: teams.map((name) => world.ask('http', `/${name}`).status === 308),
+      otherNames: ['alias.test', `www.${host}`].map((name) => world.ask('http', '/shop', name).rule),
+      tls: world.tls(),
+    });
+    const paths = (world: ReturnType<typeof sharedHost>) => ({
       plain: objectNames.map((name) => world.ask('http', `/${name}`)),
       secure: teams.map((name) => world.ask('https', `/${name}`)),
-      otherNames: ['alias.test', `www.${host}`].map((name) => world.ask('http', '/shop', name)),
-      tls: world.tls(),
       errors: teams.map((team) => world.findings(`Ingress/${team}`).some(({ severity }) => severity === 'error')),
     });
     await fc.assert(
       fc.property(sites, history, (all, order) => {
-        expect(outcome(played('strict', all, order))).toEqual(outcome(played('strict', all, objectNames)));
+        const [shuffled, ordered] = [played('strict', all, order), played('strict', all, objectNames)];
+        expect(hostWide(shuffled)).toEqual(hostWide(ordered));
+        // A guest's protection closes the paths of newer objects, which has a test of its own.
+        if (!protects(all.blog) && !protects(all.shop)) expect(paths(shuffled)).toEqual(paths(ordered));
       }),
-      { numRuns: 40 },
+      { numRuns: 50 },
     );
   });
 
@@ -199,14 +212,24 @@ describe('a host with a recorded holder', () => {
     ]);
   });
 
-  it('lets no guest close the holder’s paths or set its TLS, and tells both', () => {
-    const world = played('strict', { platform: {}, blog: { setting: 'clients' }, shop: {} }, ['blog', 'platform']);
+  it('lets no newer guest close the holder’s paths or set its TLS, and tells both', () => {
+    const world = played('strict', { platform: {}, blog: { setting: 'clients' }, shop: {} }, ['platform', 'blog']);
     expect({ status: world.ask('https', '/platform').status, tls: world.tls() }).toEqual({
       status: null,
       tls: undefined,
     });
     expect(world.findings('Ingress/platform')).toMatchObject([{ code: 'AnnotationDiffers' }]);
     expect(world.findings('Ingress/blog').map(({ code }) => code)).toContain('ForeignProtection');
+  });
+
+  it.each([
+    { setting: 'none', isPassed: true },
+    { setting: 'snippet', isPassed: false },
+  ] as const)('passes TLS through only for a holder whose paths are open: $setting', ({ setting, isPassed }) => {
+    const world = sharedHost('strict');
+    world.ingress('blog', { setting });
+    world.create('platform', nginxIngress('web', { 'ssl-passthrough': 'true' }, { host }));
+    expect('passthrough' in (world.tls() ?? {})).toBe(isPassed);
   });
 
   it('leaves the requests that no path matches to the holder', () => {
@@ -226,7 +249,7 @@ describe.each(['strict', 'trusted'] as const)('a shared host under %s', (tenancy
         const valid = teams.filter((team) => ['valid', 'carried'].includes(all[team].certificate ?? ''));
         if (valid.length > 0) expect(world.ask('https', '/').certificate).toMatch(/\/valid\/tls$/);
         const hasTls = teams.some((team) => all[team].certificate !== undefined);
-        const guards = teams.filter((team) => ['clients', 'snippet'].includes(all[team].setting));
+        const guards = teams.filter((team) => protects(all[team]));
         for (const team of teams) {
           const isPlain = hasTls && world.ask('http', `/${team}`).status === null;
           const isUnguarded = guards.length > 0 && !guards.includes(team);
@@ -261,6 +284,18 @@ describe.each(['strict', 'trusted'] as const)('a shared host under %s', (tenancy
       expect(world.certifier()).toBe(certifier);
     },
   );
+
+  it.each(['clients', 'snippet'] as const)('closes what joins it after a guest’s protection: %s', (setting) => {
+    const world = played(tenancy, { platform: {}, blog: { setting }, shop: {} }, ['platform', 'blog', 'shop', 'route']);
+    const statuses = () =>
+      Object.fromEntries(['platform', 'shop', 'route'].map((name) => [name, world.ask('http', `/${name}`).status]));
+    expect(statuses()).toEqual({ platform: null, shop: 503, route: 503 });
+    world.ingress('platform');
+    expect(statuses()).toEqual({ platform: 503, shop: 503, route: 503 });
+    expect(world.findings('Ingress/platform')).toMatchObject([{ code: 'ForeignProtection' }]);
+    world.ingress('platform', { ignore: Object.keys(settings[setting]).join() });
+    expect(statuses()).toEqual({ platform: null, shop: 503, route: 503 });
+  });
 
   it('has no findings if the holder has the certificate and guests add paths', () => {
     const world = played(tenancy, { platform: { certificate: 'valid' }, blog: {}, shop: {} }, objectNames);

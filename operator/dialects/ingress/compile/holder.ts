@@ -51,8 +51,8 @@ export function protectsHost({ nginx }: IngressHostClaim): boolean {
 
 /**
  * Of the Ingresses that protect a host, the one that matters to an object of `namespace`. `isOlder` compares with that
- * object. A guest must not be able to close the paths of another namespace that was there first, or of any other
- * namespace if the holder is recorded.
+ * object. A guest must not be able to close the paths of another namespace that was there first. An object that joins
+ * a protected host may rely on the protection, whoever holds the host, so the paths of that object fail closed.
  */
 export function guardOf(
   holder: HostHolder,
@@ -60,7 +60,7 @@ export function guardOf(
   guards: readonly { readonly id: string; readonly isOlder: boolean }[],
 ): HostGuard | undefined {
   const closing = guards.find(
-    ({ id, isOlder }) => [namespace, holder.namespace].includes(memberNamespace(id)) || (isOlder && !holder.isRecorded),
+    ({ id, isOlder }) => isOlder || [namespace, holder.namespace].includes(memberNamespace(id)),
   );
   const guard = closing ?? guards[0];
   return guard && { id: guard.id, closes: guard === closing };

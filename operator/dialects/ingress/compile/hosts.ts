@@ -266,8 +266,7 @@ const hostTlsCell: CellKind<HostTlsReading> = {
   same: sameValue,
   compute(key, read) {
     const { holder, members } = read.get(hostTableCell, key);
-    const ingresses = members.map(({ id }) => id);
-    return hostTlsOf(read, hostOfKey(key), holder, ingresses);
+    return hostTlsOf(read, hostOfKey(key), holder, members);
   },
 };
 

@@ -17,6 +17,8 @@ import { find } from '#operator/compile/engine/inputs.ts';
 import { serviceNamed } from '#operator/compile/tenancy/references.ts';
 import { anyHost, hostsOfIngress } from '#operator/dialects/ingress/compile/claims.ts';
 import { portVerifiesClientsCell } from '#operator/dialects/ingress/compile/listeners.ts';
+import { ignoredAnnotations } from '#operator/dialects/ingress/resources/annotations.ts';
+import { type NginxShare, unreachedProtections } from './host.ts';
 import { lookupFor } from './objects.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
@@ -39,9 +41,14 @@ export interface HostTlsReading {
   readonly diagnostics: readonly Diagnostic[];
 }
 
-/** `holder`: the namespace that holds the host. `ingresses`: ids of the members, sorted by age. */
-export function hostTlsOf(read: Reader, host: string, holder: string, ingresses: readonly string[]): HostTlsReading {
-  const members = ingresses.map((ingress) => memberOf(read, host, ingress));
+interface MemberShare {
+  readonly id: string;
+  readonly nginx: NginxShare | undefined;
+}
+
+/** `holder`: the namespace that holds the host. `shares` are sorted by age. */
+export function hostTlsOf(read: Reader, host: string, holder: string, shares: readonly MemberShare[]): HostTlsReading {
+  const members = shares.map((share) => memberOf(read, host, share));
   if (read.get(portVerifiesClientsCell, '')) {
     const why = 'the HTTPS port verifies client certificates for all hosts; move that setting to another port';
     return { tls: undefined, diagnostics: members.flatMap((member) => notApplied(member, undefined, why)) };
@@ -77,10 +84,10 @@ export function hostTlsOf(read: Reader, host: string, holder: string, ingresses:
   return { tls: Object.keys(tls).length === 0 ? undefined : tls, diagnostics };
 }
 
-function memberOf(read: Reader, host: string, ingress: string): Member {
-  const origin = memberOrigin(ingress);
+function memberOf(read: Reader, host: string, { id, nginx: share }: MemberShare): Member {
+  const origin = memberOrigin(id);
   if (origin.kind !== 'Ingress') return otherMember(origin);
-  const spec = find(read, 'Ingress', origin.namespace, origin.name)?.object?.spec;
+  const { spec, annotations = {} } = find(read, 'Ingress', origin.namespace, origin.name)?.object ?? {};
   const paths = spec === undefined ? undefined : hostsOfIngress(spec).get(host)?.paths;
   if (spec === undefined || paths === undefined)
     return { origin, route: emptyRoute(), paths: [], closed: true, isNginxClass: false };
@@ -90,14 +97,17 @@ function memberOf(read: Reader, host: string, ingress: string): Member {
     nginx = translate(nginx.configured, { options, isNginxClass: nginx.isNginxClass, lookup: lookupFor(read, origin) });
   }
   const route = nginx?.route ?? emptyRoute();
-  // A protection of another controller may close paths of this host, and passing TLS through would open them again.
+  // A protection of another controller or namespace may close paths of this host, and passing TLS through would open them again.
   const rules = paths.map(({ rule, path }) => ({ ...rule, paths: [path] }));
   const { findings } = withForeignProtections(read, origin, { ...spec, rules, defaultBackend: null });
+  const unreached = share === undefined ? [] : unreachedProtections(share, ignoredAnnotations(annotations));
+  const isClosedByOthers =
+    findings.some(({ severity }) => severity === 'error') || unreached.some(({ closes }) => closes);
   return {
     origin,
     route: { ...route, rewriteTarget: spec.settings.rewriteTarget || route.rewriteTarget },
     paths: paths.map(({ path }) => path),
-    closed: spec.closed || nginx?.closed === true || findings.some(({ severity }) => severity === 'error'),
+    closed: spec.closed || nginx?.closed === true || isClosedByOthers,
     isNginxClass: nginx?.isNginxClass === true,
     attached: attachedTitles(read, spec)[0],
   };

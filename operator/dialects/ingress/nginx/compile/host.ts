@@ -3,6 +3,7 @@
 // a host, the oldest Ingress of its holder (compile/holder.ts) takes the place of the oldest Ingress.
 
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { nginxPrefix } from '../annotations/catalogue.ts';
 import { hostTlsKeys } from '../annotations/groups/client-tls.ts';
 import type { Annotations } from '../annotations/keys.ts';
 import type { BalancerSettings } from '../annotations/route.ts';
@@ -116,6 +117,11 @@ export function nginxShares(
 /** Whether other Ingresses affect the pipelines of this Ingress. */
 export function isAffected({ inherited, unreached, canaries }: NginxShare): boolean {
   return unreached.length + Object.keys(inherited).length + Object.keys(canaries).length > 0;
+}
+
+/** The protections of other namespaces that an Ingress lacks, except for those that it ignores. */
+export function unreachedProtections({ unreached }: NginxShare, ignored: ReadonlySet<string>): NginxShare['unreached'] {
+  return unreached.filter(({ key }) => !ignored.has(nginxPrefix + key));
 }
 
 /** Excludes paths that a newer Ingress has lost to this one. */

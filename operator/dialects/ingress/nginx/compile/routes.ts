@@ -16,7 +16,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { anyHost, type HostPath, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
 import { answersAll, answersAtRoot, wwwCounterpart } from './claims.ts';
-import type { NginxShare } from './host.ts';
+import { type NginxShare, unreachedProtections } from './host.ts';
 import { lookupFor } from './objects.ts';
 import { lastMatch, type PathReading, plainMatch, readPath } from './paths.ts';
 import { type Canary, NginxPipelines, type Wanted } from './pipelines.ts';
@@ -68,7 +68,7 @@ export class NginxRoutes {
   contents({ host, share, paths, fallback }: HostShare): RulePaths {
     const { spec } = this;
     const ignored = ignoredAnnotations(this.ingress.object?.annotations ?? {});
-    const unreached = share.unreached.filter(({ key }) => !ignored.has(nginxPrefix + key));
+    const unreached = unreachedProtections(share, ignored);
     this.report(shareFindings(host, { ...share, unreached }, paths));
     const translation = this.translationFor(share, ignored);
     const { route } = translation;
