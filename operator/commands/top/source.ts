@@ -112,9 +112,10 @@ export class TopSource implements Disposable {
     });
     const { deployment, unreadable } = await readOperatorFlags(client, release);
     if (unreadable !== undefined) {
-      throw new Error(
-        `cannot list Deployments to find the operator: ${unreadable}. Name it with --release NAMESPACE/NAME, or use --debug`,
-      );
+      const remedy = release.includes('/')
+        ? 'Without that permission, use the console'
+        : 'Name it with --release NAMESPACE/NAME';
+      throw new Error(`cannot list Deployments to find the operator: ${unreadable}. ${remedy}, or use --debug`);
     }
     if (deployment === undefined) throw new Error(`the cluster has no operator; check --context. ${local}`);
     const { namespace, name, args } = deployment;
