@@ -12,7 +12,7 @@ import { build } from '#proxy/common/process/build.ts';
 import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { keepHeapsSmall, keepRequestsYoung } from '#proxy/common/process/v8/heap-flags.ts';
+import { keepHeapsSmall } from '#proxy/common/process/v8/heap-flags.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { createMetrics, type Metrics, type Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
@@ -86,7 +86,6 @@ export async function startRunner(settings: RunnerSettings, options: RunnerOptio
 
 /** `easegress runner`: from start to signal. Returns the exit code. */
 export async function runRunner(settings: RunnerSettings): Promise<number> {
-  keepRequestsYoung();
   keepHeapsSmall();
   using shutdown = onShutdown(() => process.exit(1));
   const isChild = settings.operator.length === 0 && process.send !== undefined;

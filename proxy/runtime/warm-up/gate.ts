@@ -1,11 +1,9 @@
 // The main thread's side of the warm-up: keeps a new proxy unready while its data threads warm up. That begins once
 // the first units are served, because they show which protocols are needed.
 
-import { compileEagerly } from '#proxy/common/process/v8/compiler-flags.ts';
 import { holdYoungGeneration } from '#proxy/common/process/v8/heap-flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
-import { trimStart } from '#proxy/common/process/v8/after-load.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
@@ -29,8 +27,6 @@ export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
       state = 'running';
       // The timer lets the proxy acknowledge its units first.
       runtime.setTimer('warm-up', 0, () => {
-        // At its usual time, this collection would compete with the warm-up or with the first clients.
-        trimStart();
         void warmUpThreads(runtime, protocols.includes('https'), log).then(() => (state = 'done'));
       });
     },
@@ -38,7 +34,6 @@ export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
 }
 
 async function warmUpThreads(runtime: Runtime, usesTls: boolean, log: Log): Promise<void> {
-  using _eager = compileEagerly();
   using _young = holdYoungGeneration();
   const threads = await runtime.threads.ask<WarmUpResult>(
     'warmUp',

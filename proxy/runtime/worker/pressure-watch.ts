@@ -1,10 +1,9 @@
 // Measures what a data thread is short of: the container's memory, file descriptors, and its budget for clients. The
 // result goes into `pressure`, on which listeners and pools act. Once a second, the main thread is told what was refused.
-// The watch also limits garbage while memory is short, and spares compiling and collecting while CPU is short.
+// The watch also limits garbage while memory is short, and pauses V8's top-tier compiler while CPU is short.
 
 import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/container-memory.ts';
 import { pauseOptimizer } from '#proxy/common/process/v8/compiler-flags.ts';
-import { GarbageAllowance } from '#proxy/common/process/v8/garbage-allowance.ts';
 import { GarbageLimit, type Heap } from '#proxy/common/process/v8/garbage-limit.ts';
 import { memoryFor } from '#proxy/common/process/memory-room.ts';
 import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
@@ -68,7 +67,6 @@ export class PressureWatch implements Swept, Disposable {
   private readonly readMemory: () => MemoryUsage;
   private readonly pauseOptimizer: (isPaused: boolean) => void;
   private readonly garbage: GarbageLimit;
-  private readonly allowance = new GarbageAllowance();
   private reportedAt = 0;
   /** When the thread was last not overloaded. */
   private calmAt = 0;
@@ -89,8 +87,7 @@ export class PressureWatch implements Swept, Disposable {
     const maxClients = clients.max || Number.POSITIVE_INFINITY;
     const sockets = clients.open + loads.originSockets;
     pressure.excessDescriptors = Math.max(excessOf(clients.open, maxClients), excessOf(sockets, descriptors));
-    const memory = this.readMemory();
-    this.judgeMemory(now, memory);
+    this.judgeMemory(now, this.readMemory());
     pressure.other =
       shortageOf('descriptors', clients.open, maxClients, threads) ??
       shortageOf('descriptors', sockets, descriptors, threads) ??
@@ -98,7 +95,6 @@ export class PressureWatch implements Swept, Disposable {
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
     const isOverloaded = this.deps.backlog.isOverloaded || this.deps.handshakes?.isOverloaded === true;
     this.pauseOptimizerInRush(now, isOverloaded);
-    this.allowance.review(now, isOverloaded, memory);
     if (now - this.reportedAt >= recentMs) this.report(now);
   }
 

@@ -15,7 +15,6 @@ import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
 import { createObserver } from '#proxy/telemetry/observer.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { familyOf, seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
-import { keepRequestsYoung } from '#proxy/common/process/v8/heap-flags.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import { compileRule } from '#proxy/router/rule.ts';
 import { createArena, SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
@@ -45,7 +44,6 @@ const setups: readonly Setup[] = [
 ];
 
 export async function measureObserver(dir: string, plain: PlainCost): Promise<Figure[]> {
-  keepRequestsYoung();
   const figures: Figure[] = [];
   for (const setup of setups) {
     const micros = await microsOf(setup, path.join(dir, 'observer.log'));

@@ -7,7 +7,6 @@ import type { TracingContent } from '#proxy/common/contract/units/tracing.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { logTo } from '#proxy/common/process/log.ts';
-import { keepRequestsYoung } from '#proxy/common/process/v8/heap-flags.ts';
 import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
@@ -34,7 +33,6 @@ const values = names.map((name) => `value of ${name}`);
 const match = { owner: null, path: null };
 
 export async function measureTracing(plain: PlainCost): Promise<Figure[]> {
-  keepRequestsYoung();
   using collector = await serveLocally((request, response) => request.resume().on('end', () => response.end()));
   const figures: Figure[] = [];
   for (const setup of setups) {

@@ -1,5 +1,5 @@
 // Frees a thread's memory after the thread has loaded code or many objects, because V8 never collects the garbage of an
-// idle thread. After its start, a proxy without data threads needs 76 MB instead of 89.
+// idle thread.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
@@ -24,30 +24,12 @@ const socketsClosedMs = 50;
 const compactionMs = 150;
 
 const smallChanges = new SmallChanges();
-let isStartTrimmed = false;
 let calmWatch: NodeJS.Timeout | undefined;
 
 /** Never blocks a thread that serves requests, as even the main thread does in a sidecar and with `--threads 0`. */
 export function trimUnlessServing(): void {
-  isStartTrimmed = true;
   if (hadRecentRequest()) collectIncrementally();
   else trimHeap();
-}
-
-/** For a sidecar, whose memory is worth more than its compiled code. An early request only postpones the full trim. */
-export function trimNowOrAtRest(): void {
-  if (hadRecentRequest()) onNextRest(trimHeap);
-  trimUnlessServing();
-}
-
-/** Collects the garbage of the start, unless that has been done or a large load is under way. */
-export function trimStart(): void {
-  if (!isStartTrimmed && getHeapStatistics().used_heap_size < smallHeapBytes) trimUnlessServing();
-  isStartTrimmed = true;
-}
-
-export function trimAfterStart(): void {
-  setTimeout(trimStart, 1000).unref();
 }
 
 /** Trims a data thread's heap after a large first configuration. The warm-up follows, so its compiled code is kept. */

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { lastRequest, onNextRest, shrinkProcessAtRest } from './at-rest.ts';
+import { lastRequest, onNextRest, shrinkThreadAtRest } from './at-rest.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -8,22 +8,22 @@ afterEach(() => {
 });
 
 it.each([
-  ['is trimmed once if it has grown and rests', { grownMb: 30, busy: 0, requestEvery: 60 }, 1],
-  ['is left alone while it gets a request every nine seconds', { grownMb: 30, busy: 0, requestEvery: 9 }, 0],
-  ['is left alone while it works on streams', { grownMb: 30, busy: 0.05, requestEvery: 60 }, 0],
-  ['is left alone if it has hardly grown', { grownMb: 5, busy: 0, requestEvery: 60 }, 0],
-])('a process %s', (_, { grownMb, busy, requestEvery }, trims) => {
+  ['is trimmed once if it is large, has grown and rests', { fromMb: 60, toMb: 90, busy: 0, requestEvery: 60 }, 1],
+  ['is left alone if it is small', { fromMb: 10, toMb: 40, busy: 0, requestEvery: 60 }, 0],
+  ['is left alone if it has hardly grown', { fromMb: 60, toMb: 65, busy: 0, requestEvery: 60 }, 0],
+  ['is left alone during a request every nine seconds', { fromMb: 60, toMb: 90, busy: 0, requestEvery: 9 }, 0],
+  ['is left alone during work on streams', { fromMb: 60, toMb: 90, busy: 0.05, requestEvery: 60 }, 0],
+])("a thread's heap %s", (_, { fromMb, toMb, busy, requestEvery }, trims) => {
   vi.useFakeTimers();
   vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ utilization: busy, idle: 0, active: 0 });
-  const resident = vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(80 * 2 ** 20);
-  const trim = vi.fn();
-  shrinkProcessAtRest(trim);
-  resident.mockReturnValue((80 + grownMb) * 2 ** 20);
+  const heap = { lastingBytes: vi.fn(() => fromMb * 2 ** 20), collectYoung: vi.fn(), trimHeap: vi.fn() };
+  shrinkThreadAtRest(heap);
+  heap.lastingBytes.mockReturnValue(toMb * 2 ** 20);
   for (let second = 0; second < 60; second++) {
     if (second % requestEvery === 0) lastRequest.at = performance.now();
     vi.advanceTimersByTime(1000);
   }
-  expect(trim).toHaveBeenCalledTimes(trims);
+  expect(heap.trimHeap).toHaveBeenCalledTimes(trims);
 });
 
 it('runs a postponed collection once, when requests have paused for ten seconds', () => {

@@ -2,7 +2,6 @@
 // only shrinks it during a collection, which may not happen for hours in an idle thread.
 
 import { repeatContained } from '../clock.ts';
-import { residentBytes } from '../container-memory.ts';
 import { collectYoung, lastingBytes, trimHeap } from './collect.ts';
 
 const restMs = 10_000;
@@ -23,20 +22,17 @@ export function hadRecentRequest(): boolean {
 }
 
 /** For a data thread. Keeps the compiled code, unless the heap is large and has grown since it was last trimmed. */
-export function shrinkThreadAtRest(): Disposable {
-  const trimIfGrown = trimmerOf(lastingBytes, trimHeap);
+export function shrinkThreadAtRest(heap = { lastingBytes, collectYoung, trimHeap }): Disposable {
+  let smallestBytes = heap.lastingBytes();
   return onEachRest(() => {
-    collectYoung();
-    if (lastingBytes() >= largeHeapBytes) trimIfGrown();
+    heap.collectYoung();
+    const bytes = heap.lastingBytes();
+    if (bytes < largeHeapBytes) return;
+    smallestBytes = Math.min(smallestBytes, bytes);
+    if (bytes - smallestBytes < worthwhileBytes) return;
+    heap.trimHeap();
+    smallestBytes = heap.lastingBytes();
   });
-}
-
-/**
- * For a sidecar, whose memory counts in every Pod. The resident size decides, because V8's compilers leave freed memory
- * in the allocator even if the heap has hardly grown.
- */
-export function shrinkProcessAtRest(trim = trimHeap): Disposable {
-  return onEachRest(trimmerOf(residentBytes, trim));
 }
 
 /** Calls `shrink` once, after the next ten seconds without a request or steady work. */
@@ -45,17 +41,6 @@ export function onNextRest(shrink: () => void): void {
     clearInterval(timer);
     shrink();
   });
-}
-
-/** Returns a function that calls `trim` if the size has grown enough since it was smallest. */
-function trimmerOf(size: () => number, trim: () => void): () => void {
-  let smallest = size();
-  return () => {
-    smallest = Math.min(smallest, size());
-    if (size() - smallest < worthwhileBytes) return;
-    trim();
-    smallest = size();
-  };
 }
 
 /** Calls `shrink` after every ten seconds without a request or steady work. */

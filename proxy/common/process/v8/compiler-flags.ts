@@ -1,18 +1,7 @@
 // Steers V8's compilers. The flags belong to the process, and so affect all threads.
-// docs/internals/decisions/0016-speed.md lists every flag with its reason.
+// docs/internals/decisions/0017-steering-v8.md lists every flag with its measured gain.
 
 import { setFlagsFromString } from 'node:v8';
-
-/** Until disposal, V8's mid-tier compiler takes functions after far fewer calls, so a short warm-up reaches them all. */
-export function compileEagerly(): Disposable {
-  const setCalls = (beforeCompiling: number, afterNewType: number): void => {
-    setFlagsFromString(`--invocation-count-for-maglev=${beforeCompiling}`);
-    setFlagsFromString(`--minimum-invocations-after-ic-update=${afterNewType}`);
-  };
-  setCalls(100, 100);
-  // These are V8's defaults.
-  return { [Symbol.dispose]: () => setCalls(400, 500) };
-}
 
 /**
  * Keeps a process that may never be busy in V8's interpreter. The compilers would otherwise optimise the module loader

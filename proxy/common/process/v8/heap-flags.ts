@@ -1,16 +1,7 @@
 // Steers how V8's heaps grow and shrink. The flags belong to the process, so the main thread sets them for all threads.
-// docs/internals/decisions/0016-speed.md lists every flag with its reason.
+// docs/internals/decisions/0017-steering-v8.md lists every flag with its measured gain.
 
 import { setFlagsFromString } from 'node:v8';
-
-/**
- * V8 allocates a literal in the old generation once it has seen objects of that literal live long. V8 learns this from
- * parsing units, which shares code with the request path. With this pretenuring, a quarter of all bytes survived a young
- * collection; without it, under 1% do, and a request takes 15% less CPU.
- */
-export function keepRequestsYoung(): void {
-  setFlagsFromString('--no-allocation-site-pretenuring');
-}
 
 /**
  * Between requests, most hidden classes of the request path have no object. By default V8 drops such a class after two
@@ -46,47 +37,32 @@ function heldFlag(held: string, usual: string): () => DisposableStack {
 }
 
 /**
- * How much a thread's old generation may grow before it is collected. By default V8 allows four times the live size:
- * one-second connections to ten thousand upstreams left 70 MB of garbage next to 80 MB in use. Collections stay rare,
- * since request objects die young.
+ * Collects a thread's old generation once it has grown by 40 %. By default V8 allows four times the live size.
+ * Collections stay rare, since request objects die young.
  */
-export const growthPercent = 40;
-
-/**
- * Sets how much each thread's old generation may grow after its next full collection. Any thread may call this function,
- * because threads can safely set a numeric flag of V8 at the same time.
- */
-export function setHeapGrowth(percent: number): void {
-  setFlagsFromString(`--heap-growing-percent=${percent}`);
+function limitHeapGrowth(): void {
+  setFlagsFromString('--heap-growing-percent=40');
 }
 
 export function keepHeapsSmall(): void {
-  scavengeAlone();
-  setHeapGrowth(growthPercent);
+  limitHeapGrowth();
   collectWhenCalm();
-}
-
-/** Helper threads spend more CPU on waiting for each other than they save in a young collection. */
-function scavengeAlone(): void {
-  setFlagsFromString('--no-parallel-scavenge');
 }
 
 /**
  * Lowers the operator's peak of memory. So much survives its initial compile that V8 would grow both generations as far
- * as it can, and allocate temporary objects in the old one. Returns a function that lets the young generation grow
- * again. The old one stays limited, because steady changes would fill it with three times its live size in garbage.
+ * as it can. Returns a function that lets the young generation grow again. The old one stays limited, because steady
+ * changes would fill it with three times its live size in garbage.
  */
 export function limitOperatorHeap(): () => void {
-  scavengeAlone();
-  keepRequestsYoung();
-  setHeapGrowth(growthPercent);
+  limitHeapGrowth();
   const young = holdYoungGeneration();
   return () => young[Symbol.dispose]();
 }
 
 /** For the threads of functions. The size of a heap only reflects a function's usage if little of the heap is garbage. */
 export function keepHeapsMeasurable(): void {
-  setHeapGrowth(growthPercent);
+  limitHeapGrowth();
   setFlagsFromString('--initial-old-space-size=16');
 }
 

@@ -20,8 +20,6 @@ import { useSidecarKeepAlive } from '#proxy/common/process/keep-alive.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
-import { trimAfterStart, trimNowOrAtRest } from '#proxy/common/process/v8/after-load.ts';
-import { shrinkProcessAtRest } from '#proxy/common/process/v8/at-rest.ts';
 import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
@@ -40,8 +38,6 @@ import type { RelayedConnections } from './registry/service-port.ts';
 import { reportCalls } from './report-calls.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
-
-const trimAfterMs = 3000;
 
 export interface Sidecar extends Proxy {
   readonly identity: IdentityKeeper;
@@ -175,11 +171,7 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   const start =
     settings.intercept === 'on' ? (await import('../interception/start.ts')).startIntercepting : startSidecar;
   await using sidecar = await start(settings, log);
-  trimAfterStart();
   using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
-  // The first view and the key leave garbage, which an idle process would keep.
-  void sidecar.identity.certified.then(() => setTimeout(trimNowOrAtRest, trimAfterMs).unref());
-  using _trimming = shrinkProcessAtRest();
   compileWhenBusy(() => sidecar.calls());
   if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
   log.info({ graceMs: settings.grace, deadlineMs: settings.deadline }, 'sidecar is shutting down');
