@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { readPasswordFile } from '#proxy/common/contract/mosquitto-files.ts';
 import { maxUnspread } from '#proxy/common/process/reauthorizer.ts';
@@ -124,6 +125,21 @@ describe('a client that closes before its admission', () => {
     const packets = [sensor.encode(hello), sensor.encode(message(0))];
     for (const chunk of how === 'apart' ? packets : [Buffer.concat(packets)]) sensor.stream.push(chunk);
     sensor.stream.push(null);
+    await expect.poll(() => reader.send()).toMatchObject([{ cmd: 'publish', topic: 't' }]);
+  });
+
+  it('is served if it has sent a message and then reset the connection', async () => {
+    const { broker } = start({ passwords });
+    const reader = await loggedIn(broker, 'reader');
+    await reader.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: 't', qos: 0 }] });
+    const hook = slowHook();
+    configure(broker, [{ passwords }, { connect: hook.publish }]);
+    const sensor = new Device(broker);
+    sensor.stream.push(sensor.encode(hello));
+    await until('the pipeline runs', () => hook.answers.length > 0);
+    sensor.stream.push(sensor.encode(message(0)));
+    await once(sensor.stream.destroy(new Error('read ECONNRESET')), 'error');
+    hook.answers[0]?.(undefined);
     await expect.poll(() => reader.send()).toMatchObject([{ cmd: 'publish', topic: 't' }]);
   });
 });

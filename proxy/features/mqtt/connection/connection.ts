@@ -79,12 +79,19 @@ export class Connection implements Receiver {
     this.#stream = stream;
     this.#peer = peer;
     this.#outbox = new PacketWriter(stream, broker.scheduler, this);
+    const onData = (chunk: Buffer): void => this.#onData(chunk);
     const onEnd = (): void => {
+      // A client that closes with unread TLS session tickets resets the connection. The stream, which is paused during
+      // the admission, then emits no more data, although it may hold the packets that followed CONNECT.
+      if (!this.#link) {
+        stream.off('data', onData);
+        for (let rest: Buffer | null; (rest = stream.read());) onData(rest);
+      }
       this.#inputEnded = true;
       if (this.#hasLeft) this.close('connectionLost');
       else this.read();
     };
-    stream.on('data', (chunk: Buffer) => this.#onData(chunk));
+    stream.on('data', onData);
     stream.on('end', onEnd).on('error', onEnd).on('close', onEnd);
     stream.resume();
   }
