@@ -16,8 +16,8 @@ import { reservePort } from '#test/support/ports.ts';
 import { startRawOrigin } from '#test/support/servers/raw-origin.ts';
 
 const soon = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 40_000 });
-const site = (port: number, more: object = {}) => {
-  const rules = ['busy', 'quiet'].map((name) => ({ host: `${name}.test`, paths: [route('/', name)] }));
+const site = (port: number, more: object = {}, names = ['busy', 'quiet']) => {
+  const rules = names.map((name) => ({ host: `${name}.test`, paths: [route('/', name)] }));
   return server('web', port, [], { rules, ...more });
 };
 const request = (method: string, host: string): Fields => [
@@ -108,10 +108,20 @@ describe('a backend that hangs', () => {
         held++;
       }),
     );
-    const web = manifest(site(port, { maxConnections: 100 }), mock('quiet', 'quiet'), proxying('busy', origin.port));
+    const web = manifest(
+      site(port, { maxConnections: 100 }, ['busy', 'small', 'quiet']),
+      mock('quiet', 'quiet'),
+      proxying('busy', origin.port),
+      proxying('small', origin.port),
+    );
     await using world = await startWorld({ manifests: { 'web.yaml': web }, threads: 1 });
     await using clients = new AsyncDisposableStack();
-    const waiting = Array.from({ length: 92 }, () => clients.use(new RawClient(port).send(get('/', 'busy.test'))));
+    const open = (length: number, host: string): RawClient[] =>
+      Array.from({ length }, () => clients.use(new RawClient(port).send(get('/', host))));
+    const waiting = open(80, 'busy.test');
+    await soon(async () => held).toBe(80);
+    // The port may count as short before the last requests have begun. A backend with few requests still gets them.
+    waiting.push(...open(12, 'small.test'));
     await soon(async () => held).toBe(92);
     await soon(async () => (await world.metrics()).join('\n')).toMatch(/^easegress_http_connections_limit\{.*\} 100$/m);
     const isRefused = async (): Promise<boolean> => {
