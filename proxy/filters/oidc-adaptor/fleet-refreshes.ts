@@ -24,6 +24,11 @@ export interface RefreshRecord {
 const firstPollMs = 25;
 const maxPollMs = 200;
 const renewMs = fleetLeaseMs / 5;
+/**
+ * How many missing replies a thread ignores once the leader has said that another proxy is refreshing. A second refresh
+ * would then probably end the session, and a reply also goes missing if this thread or its machine has paused.
+ */
+const toleratedSilences = 3;
 
 export class FleetRefreshes {
   private readonly deps: ThreadDeps;
@@ -40,11 +45,14 @@ export class FleetRefreshes {
    */
   async claim(session: FleetSession): Promise<RefreshRecord | 'claimed' | 'noLeader'> {
     const deadline = this.deps.now() + leaseMs;
+    let silencesLeft = 0;
     for (let polls = 0; this.deps.now() < deadline; polls++) {
       const reply = await this.ask(session);
+      if (reply === null && silencesLeft-- > 0) continue;
       if (reply === null) break;
       if (reply.state === 'finished') return reply;
       if (reply.state !== 'running') return reply.state;
+      silencesLeft = toleratedSilences;
       await pause(this.deps, backOff(firstPollMs, maxPollMs, polls));
     }
     return 'noLeader';

@@ -111,6 +111,24 @@ describe('the proxies of a fleet', () => {
     expect({ calls: state.calls, outcome: await outcome }).toEqual({ calls: 1, outcome: renewed });
   });
 
+  it.each([
+    ['keep waiting for another proxy through a silence of a second', 1000, 1],
+    ['stop waiting for another proxy after a silence of three seconds', 3000, 2],
+  ])('%s', async (_, silenceMs, calls) => {
+    const { state, leader, pass, proxy } = startFleet();
+    const provider = Promise.withResolvers<RefreshOutcome>();
+    let isSilent = false;
+    void proxy()(provider.promise).of(old);
+    const waiting = proxy((call) => (isSilent ? null : leader(call)))().of(old);
+    await pass(300);
+    isSilent = true;
+    provider.resolve(renewed);
+    await pass(silenceMs);
+    isSilent = false;
+    await pass(1000);
+    expect({ calls: state.calls, outcome: await waiting }).toEqual({ calls, outcome: renewed });
+  });
+
   it('do not share a refusal that a proxy got without the lease', async () => {
     const { leader, proxy } = startFleet();
     await proxy()().of(old);
