@@ -2,9 +2,16 @@
 // whole month, some sleep between their commands, and a few are withdrawn.
 
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { lastingMqtt } from '#test/support/clients/lasting-clients.ts';
-import { connackCode, connectClient, passwordLine, type Subscriber } from '#test/support/clients/mqtt-access.ts';
+import {
+  closedBeforeConnack,
+  connackCode,
+  connectClient,
+  passwordLine,
+  type Subscriber,
+} from '#test/support/clients/mqtt-access.ts';
 import { opaqueSecret } from '#test/support/fixtures/envoy-manifests.ts';
 import { object } from '#test/support/fixtures/manifests.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
@@ -134,7 +141,12 @@ export class Devices {
 
   private connect(name: string, proxy: number): Promise<Subscriber> {
     const session = { clientId: name, clean: false, properties: { sessionExpiryInterval: 3600 } };
-    return connectClient(this.portOf(proxy), { ...this.credentialsOf(name), ...session });
+    const attempt = () => connectClient(this.portOf(proxy), { ...this.credentialsOf(name), ...session });
+    // A new revocation list closes the TLS handshakes that are in progress, so a device tries a second time.
+    return attempt().catch((error: unknown) => {
+      if (messageOf(error) !== closedBeforeConnack) throw error;
+      return attempt();
+    });
   }
 
   private credentialsOf(name: string) {

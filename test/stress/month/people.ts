@@ -22,7 +22,7 @@ export function runPeople(activities: Activities, shop: Shop, proxies: Proxies):
       const browser = await logIn(`visitor-${round}`);
       for (let page = 0; page < 5; page++) await sleep(1000).then(() => browser.loadPage());
     }),
-    activities.repeat('disabled users who are logged out in time', 59, async (round) => {
+    activities.repeat('disabled users who are logged out in time', 97, async (round) => {
       const browser = await logIn(`leaver-${round}`);
       await browser.loadPage();
       login.disabledUsers.add(`leaver-${round}`);

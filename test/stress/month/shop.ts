@@ -38,8 +38,11 @@ export const hosts = {
 };
 /** The DNS name of the partner's server. */
 export const partnerName = 'api.partner.test';
-/** The lifetime of the provider's tokens, which is so short that every session has to be refreshed. */
-export const tokenSeconds = 4;
+/**
+ * The lifetime of the provider's tokens. As with real tokens, it exceeds the difference between the proxies' clocks, or
+ * one proxy would take the other's fresh tokens for expired.
+ */
+export const tokenSeconds = 40;
 export const authority = testAuthority('month');
 export const secrets = ['certificate', 'credentials'];
 export const maxConcurrent = 4;

@@ -19,17 +19,21 @@ export function passwordLine(user: string, password: string, iterations = 101): 
   return `${user}:$7$${iterations}$${salt.toString('base64')}$${hash.toString('base64')}`;
 }
 
+/** MQTT.js reports no error for such a connection. */
+export const closedBeforeConnack = 'the connection closed before CONNACK';
+
 export async function connectClient(port: number, options: IClientOptions): Promise<Subscriber> {
   const received: string[] = [];
   const client = connect({ host: '127.0.0.1', port, protocolVersion: 5, reconnectPeriod: 0, ...options });
   // The messages of a resumed session may arrive together with CONNACK.
   client.on('message', (topic, payload) => received.push(`${topic} ${payload.toString()}`));
-  await new Promise((resolve, reject) => client.once('connect', resolve).on('error', reject)).catch(
-    (error: unknown) => {
-      client.end(true);
-      throw error;
-    },
-  );
+  await new Promise((resolve, reject) => {
+    client.once('connect', resolve).on('error', reject);
+    client.once('close', () => reject(new Error(closedBeforeConnack)));
+  }).catch((error: unknown) => {
+    client.end(true);
+    throw error;
+  });
   return {
     client,
     async take() {
