@@ -11,9 +11,9 @@ import { type HostRoutes, isSame, type Route, type UnitLookup } from './affected
 export interface ChangedRoute {
   /** See `routeKeyOf`. */
   readonly key: number;
-  /** The path or pattern as shown to users. */
+  /** The route's path or regular expression, as verdicts print it. */
   readonly path: string;
-  /** The text with which the path of each request for this route starts. */
+  /** The literal prefix of every request path that this route can match. */
   readonly start: string;
   readonly routedBy: readonly ObjectKey[];
   readonly isRemoved: boolean;

@@ -33,7 +33,10 @@ interface Kept {
   readonly expiry: Expiry;
   /** The steps that have rejected this response, and have not accepted it since. */
   readonly rejecting: Set<object>;
-  /** For each step that has ever accepted this response, when its present run of failures began. Null if it has none. */
+  /**
+   * The keys are the later steps that have succeeded with this response at least once. Each value is the time of the
+   * step's first failure since its last success, or null if the step has not failed since.
+   */
   readonly failingSince: Map<object, number | null>;
 }
 

@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net';
 
-/** The way from the proxy to one server. */
+/** A company's HTTP proxy, its credentials, and the server to which that proxy forwards a request. */
 export interface ProxyLeg {
   /** The proxy's host and port. */
   readonly proxy: string;

@@ -33,7 +33,7 @@ export interface KeeperOptions {
   readonly stateDir: string;
   readonly log: Log;
   readonly use: (credentials: MeshCredentials) => void;
-  /** Replaces the request to an operator, in tests. */
+  /** Issues a certificate for the key. Tests set this function, so that no operator is asked. */
   readonly sign?: (publicKey: string) => Promise<Signed>;
 }
 
@@ -65,7 +65,7 @@ export class IdentityKeeper implements AsyncDisposable {
   readonly certified = this.first.promise;
   private readonly counts = { signed: 0, failed: 0 };
   private identity: HeldIdentity | null = null;
-  /** How many certificates in a row were already misdated when they arrived. */
+  /** How many new certificates in a row had dates that disagree with this process's clock. */
   private misdatedInARow = 0;
   private running: Promise<void> | null = null;
   private renewing: Promise<boolean> | null = null;
