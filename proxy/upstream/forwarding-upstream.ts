@@ -81,6 +81,7 @@ export class ForwardingUpstream implements Forwarder {
     this.failures.dispose();
   }
 
+  /** Resolves the cached names of unreachable addresses again, because the names may have moved. */
   private recheck(failures: readonly ServerFailures[]): void {
     const unreachable = new Set(
       failures.map(({ endpoint, isUnreachable }) => isUnreachable && serverOf(endpoint, 0).host),

@@ -293,7 +293,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.rebuild();
   }
 
-  /** Stops beginning calls to exactly these servers of `content`. */
+  /** Begins no more calls to these servers of `content`. The list replaces that of an earlier withdraw(). */
   withdraw(servers: UpstreamContent['servers']): void {
     if (servers.length + this.withdrawn.length === 0) return;
     this.withdrawn = servers.map(hostOf);

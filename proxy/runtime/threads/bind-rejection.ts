@@ -30,7 +30,8 @@ export function bindRejection(unit: Unit<'listener'>, address: BindAddress, erro
 }
 
 function lowPortRemedy(port: number): string {
-  // The launcher (hack/launcher/easegress.js) sets the variable.
+  // The launcher (hack/launcher/easegress.js) sets this variable to the path of the user's own Node, if that Node may
+  // open low ports and the launcher has replaced it with a downloaded one.
   const replaced = process.env['EASEGRESS_PRIVILEGED_NODE'];
   return replaced === undefined
     ? `use a port above 1023, or allow it with \`sysctl net.ipv4.ip_unprivileged_port_start=${port}\``

@@ -51,7 +51,7 @@ export class SharedArena {
   private readonly thread: number;
   private readonly warn: ((key: string) => void) | undefined;
   private readonly logThrottle = new Throttle();
-  /** By entry. */
+  /** The entries on which this thread has leases, by their position in the arena. */
   private readonly holds = new Map<number, Hold>();
   private readonly unshared = new Set<CounterLease>();
   private mayHaveInherited = true;
@@ -192,7 +192,8 @@ export class SharedArena {
   private release(entry: number, hold: Hold): void {
     if (--hold.leases > 0) return;
     this.holds.delete(entry);
-    // Zeros and not a copy, because a copy could contain a lock that another thread holds at this moment.
+    // The entry may be reused for another key, so late users of the handle get private counters. These start at zero,
+    // because a copy could contain a lock that another thread holds at this moment.
     hold.counters.words = new Int32Array(hold.counters.words.length);
     withLock(this.words, head.lock, () => this.leave(entry));
   }

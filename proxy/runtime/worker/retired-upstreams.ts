@@ -37,7 +37,10 @@ interface Retired {
   endpointsUnit: string | null;
   endpoints: EndpointsContent | null;
   holders: number;
-  /** The destinations that no current upstream leads to: a function that cancels the last minute, or null after it. */
+  /**
+   * The destinations that no current upstream leads to. Each is withdrawn after `withdrawnCallsMs`. Until then, its
+   * value is the function that cancels the withdrawal. Afterwards the value is null.
+   */
   readonly unlisted: Map<Destination, (() => void) | null>;
 }
 
@@ -120,7 +123,7 @@ export class RetiredUpstreams {
     const withdrawn = servers.filter((server) => unlisted.get(server) === null);
     const hasService = endpointsUnit !== null && unlisted.get('service') !== null;
     instance.isClosed = !hasService && withdrawn.length === servers.length;
-    // Without servers of its own, the instance shares its endpoints with other retired upstreams.
+    // A closed instance keeps its endpoints, because it may share its pool set with other retired upstreams.
     if (instance.isClosed) return;
     instance.withdraw(withdrawn);
     const usable = hasService ? endpoints : null;

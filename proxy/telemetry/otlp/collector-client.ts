@@ -141,7 +141,6 @@ function checkStatus(status: number, retryAfter: string | undefined): void {
   throw new ExportError(`the collector responded with status ${status}`, wait);
 }
 
-/** RFC 9110 10.2.3: seconds, or a date. */
 function grpcClient(
   collector: Collector,
   { path, rejectedIn }: { readonly path: string; readonly rejectedIn: RejectedIn },

@@ -20,7 +20,7 @@ export function consumerWithIdentity(
   claim: string,
 ): Consumer | ConsumerRefusal | undefined {
   if (verifiedToken === undefined && verifiedUser === undefined) return undefined;
-  // One issuer could otherwise name the consumers of another.
+  // Identities do not include the issuer, so one issuer's token could otherwise pose as a consumer of another issuer.
   if (hasSeveralIssuers === true) return refusals.unlisted;
   const identities =
     verifiedToken === undefined ? [verifiedUser ?? ''] : claimValues(claimsOfVerified(verifiedToken), claim);

@@ -41,7 +41,10 @@ export class ClaimHeaders {
     });
   }
 
-  /** Records the claims of a verified token, and sets the headers. A caller that keeps the claims can keep `lines` too. */
+  /**
+   * Records the claims of a verified token, and sets the headers. A caller that caches the claims can also cache the
+   * result of linesOf(), and pass it as `lines`.
+   */
   accept(ctx: RequestContext, request: PipelineRequest, claims: Claims, lines?: readonly ClaimLine[]): void {
     ctx.setClaims(claims);
     this.logUser(ctx, claims);

@@ -93,6 +93,7 @@ const serverErrors = new Uint8Array(1000).fill(1, 500);
 type PoolFailure = 'clientError' | 'internalError' | 'serverError' | 'shortCircuited' | 'timeout';
 export type PoolResult = PoolFailure | 'failureCode' | '';
 
+/** A request that can still be sent to its pool's standby. */
 interface MovableRequest {
   readonly request: PipelineRequest;
   readonly standby: PoolHandle;
@@ -220,6 +221,7 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
     this.pool = { ...pool, upstream: standby };
     this.movable = null;
     this.call = null;
+    // A Host header that was derived from the main pool's Service must now name the standby's Service.
     const namesMain = request.host === 'ofPool' && request.authority === serviceHostOf(main);
     const moved = namesMain ? { ...request, authority: serviceHostOf(next) } : request;
     this.call = next.send(moved, this, ctx.waited + this.startedAt - begunAt);

@@ -70,7 +70,7 @@ export class ReusedResponse {
     return kept === null || isDue ? null : copyOf(kept.response);
   }
 
-  /** Takes the verdicts of later steps on the response that is kept at this moment. */
+  /** Returns the function with which later steps accept or reject the response that is kept at this moment. */
   verdicts(): ReuseVerdicts {
     const { kept, failing } = this;
     return (step, isAccepted) => {
@@ -95,7 +95,11 @@ export class ReusedResponse {
     return () => void waiting.delete(ctx);
   }
 
-  /** Records a failure of `step`. Soon after a replacement, a step that has worked must keep failing for the shortest pause. */
+  /**
+   * Records a failure of `step`, and returns whether the failure rejects the kept response. If the step has succeeded
+   * with that response, and the last replacement is more recent than the longest pause, the step must first keep
+   * failing for the shortest pause.
+   */
   private confirmRejection({ failingSince }: Kept, step: object): boolean {
     if (!failingSince.has(step)) return true;
     const now = this.clock.now();
@@ -146,7 +150,7 @@ export class ReusedResponse {
     });
   }
 
-  /** Keeps the response of a call that began at `start`, or its `Retry-After`. Returns the outcome for those who wait. */
+  /** Keeps the response of a call begun at `start`, or its `Retry-After`. Returns the outcome for waiting requests. */
   private keep(outcome: CallOutcome, data: Buffer, start: Expiry): CallOutcome {
     const { lifetimeMs, isError } = readToken(outcome, data);
     const ms = Math.min(this.maxMs, lifetimeMs);

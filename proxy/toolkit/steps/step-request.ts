@@ -63,7 +63,7 @@ export class RequestAssembler {
     }
     if (body !== null) headers.set('Content-Type', this.contentType);
     const authority = this.copiesHost ? (client?.authority ?? '') : '';
-    // An earlier filter may have filled one of the headers that are always copied from a response.
+    // An earlier filter may have filled a copied header from another call's response. That header stays in cache keys.
     const inherited = client?.cacheKeyHeaders?.filter((name) => this.copied.has(name));
     const request: PipelineRequest = {
       method: this.method,

@@ -29,7 +29,7 @@ export interface Run {
   readonly inserted: Inserted[];
   /** The output without the parts that depend on a response. Null unless the host asks for it. */
   readonly withoutResponses: Pick<Run, 'out' | 'inserted'> | null;
-  /** The slots of the variables that have got a value which depends on a response. */
+  /** The slots of the variables whose values depend on a response (response-use.ts). */
   slotsFromResponses: Set<number> | null;
   depth: number;
   /** Current offset in the template, for error messages. */
@@ -205,7 +205,7 @@ export class Evaluator {
 /** These functions change the map that is their first argument. */
 const changesMap = /^(?:set|unset|(?:mustM|m)erge\w*)$/;
 
-/** Notes it if `change` makes the variable depend on a response. */
+/** Wraps `change`, which writes the variable in `slot`. Marks the variable if its new value depends on a response. */
 function changingVariable(slot: number, change: Eval): Eval {
   return (run) => {
     const value = change(run);

@@ -25,7 +25,7 @@ export interface Host {
   random(): number;
   /** `debug`, `info`, `warn` or `error`. */
   log(level: string, text: string): void;
-  /** The output is to have `withoutResponses`. */
+  /** Whether to track which parts of the output depend on another call's response; see `Output.withoutResponses`. */
   readonly tracksResponses?: boolean;
   /** Called when an action has printed `<no value>`. */
   readonly onMissing?: ((action: Node) => void) | undefined;

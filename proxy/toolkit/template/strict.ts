@@ -123,7 +123,8 @@ function refusingMixedTypes(name: string): Func {
     const number = values.find(isNumber);
     if (number === undefined || values.every((value) => typeof value !== 'string')) return definition.call(...values);
     const reason = `\`${name}\` cannot order a number against text; convert the text with \`float64\``;
-    // A ValueFault blames the client if either value is the client's. Against a literal, only its body can have another type.
+    // A ValueFault blames the client if either value comes from the client. A TypeFault only does so for a field of the
+    // client's body: headers and parameters are always text, so comparing them with a number is the template's mistake.
     throw number instanceof JsonNumber ? new ValueFault(reason) : new TypeFault(reason);
   };
   return { ...definition, call };

@@ -57,7 +57,10 @@ export class SilentEndpoints {
     return true;
   }
 
-  /** A probe cannot reach an endpoint behind the company's HTTP proxy, so a request tries such an endpoint instead. */
+  /**
+   * A probe cannot reach an endpoint behind the company's HTTP proxy, so a request tries such an endpoint instead.
+   * `wasShort` says that the connection attempt was given up too early to prove that the endpoint is down.
+   */
   avoid(endpoint: string, now: number, isProxied = false, wasShort = false): void {
     this.forgetOld(now);
     const mayBeSlow = wasShort && this.silences.get(endpoint)?.mayBeSlow !== false;

@@ -183,7 +183,8 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   error(cause: ProxyError): void {
-    // Otherwise the circuit would open, and keep requests at the standby after an endpoint has returned.
+    // With a standby, a lack of endpoints does not count as a failure. Otherwise the circuit would open, and keep
+    // requests at the standby after an endpoint has returned.
     if (cause.code === 'NoEndpoint' && this.hasStandby) this.end({ status: 0 }, false);
     else this.endWith(cause);
     this.callbacks.error(cause);

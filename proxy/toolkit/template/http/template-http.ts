@@ -355,6 +355,7 @@ export class RequestObject extends MessageObject {
     const { headers, request, client } = this;
     // Requests that a template has built have no HTTP version.
     if (request.version !== undefined && (name === '*' || headers.has(name))) client.noteHeaderUse?.(name);
+    // A header in `cacheKeyHeaders` may have been filled from a response, so reading it counts as reading a response.
     responseUse.isActive ||= request.cacheKeyHeaders?.some((keyed) => name === '*' || keyed === name) === true;
     return headers;
   }

@@ -84,7 +84,8 @@ export class FilterTemplate {
     const host = hostOf(ctx, scope, (action) =>
       (this.missing ??= new MissingValues(compiled.template.tree, scope)).note(ctx, action),
     );
-    // The filters of a listener run before it is known whether the route has a cache.
+    // Only caches need to know what depends on a response. A route with a cache has `originalRequest`, but the filters
+    // of a listener run before the route is known.
     const mayMeetCache = ctx.originalRequest !== null || ctx.ruleUnit === '';
     return mayMeetCache ? { ...host, tracksResponses: true } : host;
   }
