@@ -32,7 +32,7 @@ export interface OutboundCall {
   /** Sends the call again if the server has just closed the idle connection. Always set by `fetch`. */
   readonly repeatable?: boolean;
   readonly signal: AbortSignal;
-  /** The time after which `signal` aborts. Needed below four seconds, so that a silent DNS server leaves enough of it. */
+  /** The time after which `signal` aborts. Set it if it is below four seconds, or a wait for DNS may use it up. */
   readonly timeoutMs?: number;
 }
 
@@ -202,7 +202,10 @@ export class Outbound {
   }
 }
 
-/** A busy connection is never idle for long, so it would otherwise stay with a server that its name has left. */
+/**
+ * Closes the connection after this request if `name` no longer resolves to the connection's address. A busy connection
+ * never reaches its idle timeout, so it would otherwise stay with the former server.
+ */
 function closeIfMoved(request: ClientRequest, name: string): void {
   request.once('socket', ({ remoteAddress }) => {
     if (remoteAddress !== undefined && nameCache.hasLeft(name, remoteAddress)) request.shouldKeepAlive = false;

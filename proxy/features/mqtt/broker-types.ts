@@ -43,7 +43,7 @@ export interface PacketRateLimit {
 }
 
 export interface BrokerSettings {
-  /** Connected clients stay, but new ones are refused, because a Secret or ConfigMap of the broker is unread. */
+  /** Connected clients stay, but new ones are refused, because a Secret or ConfigMap of the broker cannot be read. */
   readonly refusesNewClients: boolean;
   /** Admits clients that neither a `connect` hook nor a certificate vouches for. */
   readonly anonymous: boolean;

@@ -43,6 +43,7 @@ export class VerdictCache {
     this.namesCookie = /\$\{?cookie_/i.test(key);
     this.durations = new Map(Object.entries(durations).map(([status, time]) => [status, durationMs(time)]));
     this.clock = scope;
+    // The counter is never written. Its existence makes the proxy's memory estimate include the verdict caches.
     scope.sharedByAll(verdictCacheKey, 1);
   }
 

@@ -146,7 +146,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     return null;
   }
 
-  /** A call follows the function's current settings, and so it uses the current version of their pool. */
+  /** The current version of the pool, since a call follows the function's edits. Null if the gate was replaced. */
   protected upstreamOf(pool: PoolHandle): Upstream | null {
     return this.gate.scope.liveUpstream(pool);
   }

@@ -134,6 +134,7 @@ class GrpcCall extends PoolCall<Result> {
     return failed ? 'serverError' : '';
   }
 
+  /** The timer stops here and not in error(), because a call that moves to the standby keeps its timeout. */
   protected override failureOf(cause: ProxyError): Exclude<Result, ''> {
     this.stopTimer();
     const result = super.failureOf(cause);

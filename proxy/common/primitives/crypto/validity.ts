@@ -73,7 +73,7 @@ export class RevokedCertificates {
     }
   }
 
-  /** Undefined if there is no list of the certificate's issuer. */
+  /** Whether the certificate is revoked. Undefined if there is no list from the certificate's issuer. */
   has({ raw }: X509Certificate): boolean | undefined {
     // RFC 5280 4.1: an optional version, the serial number, the algorithm, and the issuer.
     const fields = firstElement(firstElement(raw).content).content;

@@ -78,7 +78,7 @@ class NameResolver implements Resolver {
   private readonly newNames = new Set<string>();
   private readonly queue = new Set<string>();
   private readonly recheckQueue = new Set<string>();
-  /** The names that are in their pause after a recheck. True if another recheck must follow the pause. */
+  /** The names that are in their pause after a recheck. The value is true if another recheck must follow the pause. */
   private readonly paused = new Map<string, boolean>();
   private readonly pending = new Set<string>();
   /** Names in use whose last lookup failed, each with the number of rounds in a row in which it did not exist. */

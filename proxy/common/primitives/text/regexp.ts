@@ -184,7 +184,7 @@ class LinearRegexp implements Regexp {
   private readonly re2: RE2JS;
   private readonly simple: RegExp | null;
   private readonly literal: string;
-  /** A text that starts with none of these cannot match, and is not charged to the budget. */
+  /** A text that starts with none of these prefixes cannot match, and is not charged to the budget. */
   private readonly prefixes: readonly string[];
   private readonly shape: 'anywhere' | 'start' | 'end' | 'whole' | 'none';
   private isBounded = false;

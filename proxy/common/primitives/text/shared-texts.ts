@@ -1,17 +1,19 @@
-// Tables by text, because the units of ten thousand routes repeat the same few values. A table is cleared when it is full;
-// values that are already shared stay shared. Entries outlive their users, so a table is also bounded in characters.
-// Otherwise it would keep every former version of a long block list.
+// Interns strings, and values with equal text, because the units of ten thousand routes repeat the same few values. A
+// table is cleared when it is full; values that are already shared stay shared. An entry stays after its last user has
+// gone, so a table also limits the total length of its texts. Otherwise it would keep every former version of a long
+// block list.
 
-/** A table is full when its texts have this length on average, counted over all of its places. */
-const charactersPerPlace = 1024;
+/** The texts of a table may have at most `maxEntries` times this many characters in total. */
+const charactersPerEntry = 1024;
 
+/** A bounded cache whose keys are texts. */
 export class TextTable<T> {
-  private readonly places: number;
+  private readonly maxEntries: number;
   private readonly entries = new Map<string, T>();
   private characters = 0;
 
-  constructor(places = 1024) {
-    this.places = places;
+  constructor(maxEntries = 1024) {
+    this.maxEntries = maxEntries;
   }
 
   getOrInsert(text: string, create: () => T): T {
@@ -19,7 +21,7 @@ export class TextTable<T> {
     if (known !== undefined) return known;
     const value = create();
     this.characters += text.length;
-    if (this.entries.size >= this.places || this.characters > this.places * charactersPerPlace) {
+    if (this.entries.size >= this.maxEntries || this.characters > this.maxEntries * charactersPerEntry) {
       this.entries.clear();
       this.characters = text.length;
     }

@@ -83,7 +83,10 @@ export async function lookupAddresses(name: string, previous?: readonly string[]
   return (await resolveName(name, previous)).addresses.map(({ address }) => address);
 }
 
-/** Compares the addresses of one family. Those without a route do not count, because `former` leaves them out too. */
+/**
+ * Whether the family that DNS has answered has other addresses than before. Addresses without a route do not count,
+ * because `former` leaves them out too.
+ */
 async function hasMoved(
   former: readonly string[],
   found: readonly LookupAddress[],

@@ -12,7 +12,7 @@ import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
 
 /** Functions choose their own names. The least recently used name is dropped. */
 export const maxCachedNames = 1000;
-/** The name may have moved since an answer that is older than this. */
+/** An answer counts as old after this time, because its name may have moved to other addresses since. */
 export const oldAnswerMs = 30_000;
 /** How long a call waits for DNS if it only has an old answer, or if it can do without any answer. */
 export const longWaitMs = 2000;
@@ -69,7 +69,10 @@ export class NameCache {
     return entry.resolved;
   }
 
-  /** After a failure, the server may have moved. Its name is then asked for once a second, until a connection succeeds. */
+  /**
+   * Records the outcome of a connection attempt. After a failure, the server may have moved, so calls refresh its name
+   * up to once a second until a connection succeeds.
+   */
   noteConnection(name: string, hasFailed: boolean): void {
     const entry = this.entries.get(name);
     if (entry === undefined) return;
@@ -141,7 +144,10 @@ export const nameCache = new NameCache();
 
 let watchesSockets = false;
 
-/** A `lookup` function is not told its socket, and libraries hide theirs, so Node's channel reports all new sockets. */
+/**
+ * Tells the cache which connections fail. A `lookup` function is not given its socket, and libraries hide their
+ * sockets, so this function subscribes to Node's diagnostics channel for all new sockets.
+ */
 function watchSockets(): void {
   if (!watchesSockets)
     subscribe('net.client.socket', (message) => (message as { socket: Socket }).socket.once('lookup', watchConnection));

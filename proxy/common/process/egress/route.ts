@@ -16,7 +16,7 @@ import { nameCache } from '../dns/name-cache.ts';
 export interface Destination extends HttpServerAddress {
   /** A tenant chose the host under `tenancy: strict`. The proxy may reach the intranet, so the host must be listed. */
   readonly outside?: boolean | undefined;
-  /** The caller writes HTTP/1.1 to the socket, which the proxy can also take without a tunnel. */
+  /** The caller writes HTTP/1.1 to the socket. The company's proxy can forward such requests without a tunnel. */
   readonly isHttp1?: boolean;
 }
 

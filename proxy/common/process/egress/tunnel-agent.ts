@@ -64,15 +64,15 @@ class TunnelLimit {
         waiting.add(resolve);
         signal.addEventListener('abort', () => waiting.delete(resolve) && reject(signal.reason), { once: true });
       });
-    const passOn = (): void => {
+    const releaseSlot = (): void => {
       const [next] = waiting;
       if (next !== undefined && waiting.delete(next)) next();
       else if (--destination.tunnels === 0) this.destinations.delete(name);
     };
     try {
-      return (await open(signal)).once('close', passOn);
+      return (await open(signal)).once('close', releaseSlot);
     } catch (error) {
-      passOn();
+      releaseSlot();
       throw error;
     }
   }

@@ -1,6 +1,6 @@
 // Opens a connection for a call to which the company's HTTP proxy applies. Cleartext calls ask for a tunnel too (CONNECT,
 // RFC 9110 9.3.6), which carries any protocol and keeps the proxy's password out of a tenant's request. Where the proxy
-// refuses that tunnel, as Squid does by default, they are sent in absolute form (absolute-form.ts).
+// refuses that tunnel, as Squid does by default, cleartext requests are sent in absolute form (absolute-form.ts).
 
 import { once } from 'node:events';
 import { type IncomingMessage, request as requestPlainly } from 'node:http';
@@ -21,7 +21,7 @@ import { trustSystemCas } from './system-cas.ts';
 const tcpKeepAliveMs = 60_000;
 /** How long the proxy is not asked again for a tunnel that it has refused. Its log would get a denial for every call. */
 export const refusedTunnelMs = 60_000;
-/** By the proxy's address and the destination. */
+/** When each refused tunnel may be asked for again. The key is the proxy's address and the destination. */
 const refusedTunnels = new RecentTexts<{ readonly until: number }>(64 * 1024);
 /** The statuses with which a proxy refuses the method CONNECT, or its port. */
 const refusesMethod = new Set([403, 405, 501]);

@@ -40,7 +40,7 @@ export interface KeeperOptions {
 const retryTimes = { firstWait: 100, maxWait: 30_000 };
 /** Shorter waits while there is no certificate, because requests fail without one. */
 const urgentTimes = { firstWait: 100, maxWait: 2_000 };
-/** A misdated certificate is replaced as if it had these lifetimes, which double while the clocks disagree. */
+/** A misdated certificate is renewed as if its lifetime were `firstMs`. That time doubles with each further one. */
 const misdatedLifetimes = { firstMs: 3_000, maxMs: 180_000 };
 /** Timers do not advance while a machine sleeps, so the wall clock is checked at this interval. */
 const maxSleepMs = 60_000;
@@ -51,7 +51,7 @@ interface HeldIdentity extends StoredIdentity {
   /** The dates in the certificate, in milliseconds since 1970. */
   readonly notBefore: number;
   readonly notAfter: number;
-  /** `Date.now() - performance.now()` when the certificate arrived. It converts `renewAt` and `expiresAt`. */
+  /** `Date.now() - performance.now()` when the certificate arrived. msUntil() converts monotonic time with it. */
   readonly clockOffset: number;
 }
 
@@ -238,7 +238,7 @@ export class IdentityKeeper implements AsyncDisposable {
     const misdating = misdatingOf(identity);
     // An expired certificate never replaces one that works.
     if (misdating !== null && identity.notAfter < now && this.isValid && !this.isMisdated) throw new Error(misdating);
-    // If the clocks differ by less than the lifetime, the certificate's own date may come first.
+    // If the clocks differ by less than the lifetime, `notAfter` may come before `validForMs` has passed.
     const { firstMs, maxMs } = misdatedLifetimes;
     const datedMs =
       misdating === null ? Math.max(identity.notAfter - now, maxMs) : backOff(firstMs, maxMs, this.misdatedInARow);
@@ -264,7 +264,7 @@ function hold(stored: StoredIdentity): HeldIdentity {
   return { ...stored, notBefore: validFromDate.getTime(), notAfter: validToDate.getTime(), clockOffset };
 }
 
-/** Says how the certificate is misdated. Null if it is not. */
+/** Why the certificate's dates exclude the present, as a message for the log. Null if they include it. */
 function misdatingOf({ notBefore, notAfter }: HeldIdentity): string | null {
   const now = Date.now();
   if (now >= notBefore && now <= notAfter) return null;

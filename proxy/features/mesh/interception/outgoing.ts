@@ -23,7 +23,7 @@ import { type InterceptionDeps, Relay, type RelayPlan, type RelayTarget } from '
 /** How long the first connection to an address waits for an operator. */
 export const resolveTimeoutMs = 10_000;
 const maxAttempts = 3;
-/** How long a sidecar delays its drain for connections that it has not passed on yet, and how often it looks at them. */
+/** How long a sidecar delays its drain for connections that it has not passed on yet, and how often it checks. */
 const settling = { maxMs: 3_000, intervalMs: 20 };
 
 interface Dialling {
@@ -34,6 +34,7 @@ interface Dialling {
 
 export class OutgoingInterceptor {
   private readonly deps: InterceptionDeps;
+  /** Counts all connections, so that settle() can tell whether more are arriving. */
   private accepted = 0;
   /** Connections that wait for the operator's answer about their address, or for their first bytes. */
   private readonly undecided = new Set<PendingConnection>();

@@ -42,7 +42,8 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
   const openAs = await keepCallerAddresses(system);
   if (openAs === null) log.info({}, "the application sees the address of its own Pod instead of its callers'");
   const byCaller = connectionsByCaller(openAs);
-  // If the application cannot tell callers apart, they share their connections to every port that has its own upstream.
+  // If the application cannot tell callers apart, callers share the connections of every port that has its own
+  // upstream. The fallback upstream serves many ports, so it always needs the port that the caller has dialled.
   const portPrefix = openAs === null ? `${fallbackPort}/` : '';
   const upstreamsByCaller = meshUnit('upstream', namespace, member.name, 'incoming', portPrefix);
   const sink = new SidecarSink(settings);

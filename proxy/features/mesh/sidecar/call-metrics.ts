@@ -18,7 +18,7 @@ const fillMetric = {
   name: 'easegress_mesh_metrics_table_fill_ratio',
   help: 'Share of the peers that a sidecar can count separately. At 1, further peers count as `other`.',
 };
-/** In each direction. */
+/** The number of peers that get their own series, in each direction. */
 export const maxPeers = 2_000;
 /** The series of a peer are dropped after this long without a call. */
 export const forgetPeerAfterMs = { usually: 24 * 3_600_000, whenFull: 600_000 };

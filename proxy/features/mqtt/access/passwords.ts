@@ -1,6 +1,6 @@
 // Checks the passwords of clients against a password file of mosquitto. Hashes run on Node's thread pool, one at a time, so that a
 // flood of clients neither blocks the broker nor takes the threads that resolve names and read files. The brokers of a
-// proxy get equal shares of that time.
+// proxy get equal shares of the time that is spent on hashes.
 
 import { argon2, createHash, pbkdf2, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -9,12 +9,12 @@ import type { PasswordFile, PasswordHash } from '#proxy/common/contract/mosquitt
 /** The maximum number of clients of one broker that wait for a password check. */
 export const maxWaitingChecks = 10_000;
 /**
- * Once a client has waited this long, the newest go first. In the order of arrival, every client of a long queue would
- * give up shortly before its turn, and come back to the end of the queue.
+ * Once a client has waited this long, the newest clients are checked first. In the order of arrival, every client of a
+ * long queue would give up shortly before its turn, and come back to the end of the queue.
  */
 export const longWaitMs = 500;
 
-/** The user's entry if the password is right. */
+/** The user's entry if the password is right. After `busy` a client should retry, and `hasLeft` means it has closed. */
 type Outcome = PasswordHash | 'wrong' | 'busy' | 'hasLeft';
 
 interface Credentials {
@@ -28,7 +28,7 @@ interface Check extends Credentials {
   readonly resolve: (outcome: Outcome | Promise<Outcome>) => void;
 }
 
-/** The queues that have a client waiting or being checked, with the milliseconds that each has used. */
+/** The queues that have a client waiting or being checked, with the milliseconds that each has spent on hashes. */
 const turns = new Map<PasswordQueue, number>();
 
 /** The clients of one broker that wait for their check, oldest first. */
@@ -68,6 +68,7 @@ export class PasswordQueue {
   }
 }
 
+/** Runs one check at a time, always from the queue that has used the least time, until all queues are empty. */
 async function takeTurns(): Promise<void> {
   while (turns.size > 0) {
     const [queue, usedMs] = [...turns].reduce((least, other) => (other[1] < least[1] ? other : least));
@@ -88,7 +89,7 @@ function dropIfLeft({ connection, resolve }: Check): boolean {
 }
 
 async function verify(users: PasswordFile['users'] | undefined, { username, password }: Credentials): Promise<Outcome> {
-  // The client was not refused, but the broker has other settings now, so it should try again.
+  // The password file was removed while the client waited, so the client should try again under the new settings.
   if (users === undefined) return 'busy';
   const entry = users.get(username);
   // An unknown user is checked against another user's hash, so that the time of a refusal does not reveal which users

@@ -39,7 +39,7 @@ export interface Login {
   readonly hash: string | undefined;
   /** True if the user name comes from the client's certificate. */
   readonly isCertified: boolean;
-  /** What admits the client without a password file: its certificate or a Connect pipeline, or else `anonymous`. */
+  /** True if the client has a verified certificate or passes a Connect pipeline, and so does not need `anonymous`. */
   readonly isVouchedFor: boolean;
 }
 

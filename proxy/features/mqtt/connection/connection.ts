@@ -226,12 +226,12 @@ export class Connection implements Receiver {
     return this.#login && !this.closed ? revocationOf(this.#login, this.#broker) : null;
   }
 
-  /** Many clients give up after "not authorized". Those that are only asked to log in again must come back. */
+  /** Many clients give up after "not authorized", so a client that only has to log in again gets "server busy". */
   revoke({ reason, ends }: Revocation): void {
     this.close('administrative', ends === 'spread' ? code.serverBusy : code.notAuthorized, reason);
   }
 
-  /** The client has closed before its admission. One that has sent more than CONNECT still has those packets served. */
+  /** The client has closed before its admission, and has sent nothing after CONNECT that must still be served. */
   get #hasLeft(): boolean {
     return this.#inputEnded && !this.#link && this.#inbox.unread === 0;
   }

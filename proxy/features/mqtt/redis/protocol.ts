@@ -45,7 +45,7 @@ export interface Results {
   readonly terminate: boolean;
   /** The client ids that contain a given string, among the next thousand ids. */
   readonly list: { readonly ids?: readonly string[]; readonly after?: string };
-  /** The largest among the next thousand sessions. */
+  /** The sizes of the largest sessions among the next thousand. */
   readonly sizes: { readonly sizes?: readonly SessionSize[]; readonly after?: string };
   /** `cursor` is set if there are more stored sessions. */
   readonly capExpiry: { readonly cursor?: string };
@@ -131,7 +131,7 @@ export function routingOf({ topic, qos, retain, expiresAt, payload, due }: Messa
   return { topic: topic.toWellFormed(), qos, retain, expiresAt, due, empty: payload.length === 0 };
 }
 
-/** `lead` is that of the store's time over the steady clock. */
+/** `lead` is how many milliseconds the store's time is ahead of the steady clock. */
 export function decodeParcel(bytes: Buffer, lead: number): Parcel {
   let at = bytes.indexOf(NEWLINE) + 1;
   // The cast is safe because the script wrote this JSON and has checked the format version.

@@ -29,7 +29,7 @@ export class MemoryAccount {
     this.limits = limits;
   }
 
-  /** `share` is a fraction of the budget (budget.ts). */
+  /** Whether `bytes` more keep the total within `share`, which is a fraction of `maxSessionBytes` (budget.ts). */
   admits(share: number, bytes: number): boolean {
     return this.queuedBytes + this.stateBytes + bytes <= this.limits.maxSessionBytes * share;
   }

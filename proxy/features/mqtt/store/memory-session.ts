@@ -16,7 +16,7 @@ export interface SessionState {
   unreleased: Set<number> | undefined;
   will: Will | undefined;
   expirySeconds: number;
-  /** The share of the budget up to which the session gets new subscriptions. */
+  /** The fraction of `maxSessionBytes` up to which the session gets new subscriptions (budget.ts). */
   share: number;
   /** When the latest connection ended. Undefined while the client is connected. */
   leftAt: number | undefined;

@@ -90,7 +90,7 @@ export class MemoryStore implements Store {
     const expirySeconds = this.#capped(request.expirySeconds);
     const isReturning = old !== undefined && old.expirySeconds > 0;
     const share = expirySeconds === 0 ? SHARES.clean : isReturning ? SHARES.returning : SHARES.newcomer;
-    // Stored sessions take no room from a clean one.
+    // For a clean session, only the sessions with a connection count against `maxSessions`.
     const others = this.#sessions.size - (old ? 1 : 0) - (expirySeconds === 0 ? this.#absent.size : 0);
     const keepsItsPlace = isReturning || (old !== undefined && expirySeconds === 0);
     if (!keepsItsPlace && others >= this.#account.limits.maxSessions) return 'quotaExceeded';
@@ -235,7 +235,7 @@ export class MemoryStore implements Store {
     if (state.expirySeconds === 0) return this.#discard(state, reason);
     detach(state, reason);
     if (state.leftAt === undefined) this.#host.observer?.session(state, false);
-    // A file may have been written by a clock that was ahead.
+    // A restored `leftAt` is in the future if the clock was ahead when the SQLite file was written.
     state.leftAt = Math.min(state.leftAt ?? Infinity, this.#clock.now());
     this.#absent.add(state);
     this.#routing.suspend(state);

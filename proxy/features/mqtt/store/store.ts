@@ -166,7 +166,7 @@ export interface StoreStats {
   readonly subscriptions: number;
   readonly queuedMessages: number;
   readonly queuedBytes: number;
-  /** All that counts against `maxSessionBytes`. */
+  /** The size of all queues, subscriptions and wills, which counts against `maxSessionBytes`. */
   readonly sessionBytes: number;
   readonly retainedMessages: number;
   readonly retainedBytes: number;
@@ -182,7 +182,7 @@ export interface SessionSize {
 export interface FullQueue {
   readonly clientId: string;
   readonly outcome: 'refused' | 'missed';
-  /** `budget` is `maxSessionBytes`, which other sessions may have used up. `queue` are the session's own limits. */
+  /** `budget` is `maxSessionBytes`, which other sessions may have used up. `queue` is a limit of this session. */
   readonly limit: 'queue' | 'budget';
 }
 

@@ -95,7 +95,7 @@ export class WebSocketStream extends Duplex {
     if (this.inputEnded) return;
     this.inputEnded = true;
     this.push(null);
-    // As a socket does. Otherwise a paused stream would not report its end.
+    // A paused stream only emits `end` after a read. Node's sockets make the same call.
     this.read(0);
   }
 

@@ -93,7 +93,7 @@ class LinkedStream extends Duplex {
       written?.();
     } else if (message.type === 'end') {
       this.push(null);
-      // As a socket does. Otherwise a paused stream would not report its end.
+      // A paused stream only emits `end` after a read. Node's sockets make the same call.
       this.read(0);
     } else this.lose();
   }

@@ -50,6 +50,7 @@ type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | 
 const quietMs = 10_000;
 /** Minimum interval between log lines about the largest sessions. Finding those reads all sessions. */
 const budgetReportMs = 600_000;
+/** How many of the largest sessions such a log line names. */
 const namedSessions = 5;
 
 export function prepareService(service: BrokerService): PreparedService {
@@ -96,7 +97,7 @@ export class RunningBroker {
   readonly storeDrops: Record<DropReason, number> = { queueFull: 0, expired: 0, tooLarge: 0, sessionEnded: 0 };
   private readonly object: string;
   private readonly deps: RunningDeps;
-  /** Its ACL also applies while the broker is suspended. */
+  /** The settings that were applied last. Their ACL also applies while the broker is suspended. */
   private service: PreparedService;
   private isSuspended = false;
   private readonly logThrottle = new Throttle(quietMs);

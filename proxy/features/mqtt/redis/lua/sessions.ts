@@ -205,7 +205,7 @@ local function terminate(session, reason)
   if not session.ended then discard(session) end
 end
 
--- Stored sessions take no room from a clean one.
+-- Whether maxSessions admits the session. For a clean session, only the sessions with a connection count.
 local function hasPlaceFor(wish, previous)
   local others = call('ZCARD', 'sessions') - (previous and 1 or 0)
   if others < limits.maxSessions or wish.expirySeconds > 0 then return others < limits.maxSessions end
