@@ -50,7 +50,7 @@ type OwnProxies = Pick<Sessions, 'reported' | 'share'> & Partial<Pick<Sessions, 
 export class FleetSharing implements Disposable {
   /** Keys that exceeded their topic's limit in the last round, by topic. */
   readonly dropped = new Map<string, number>();
-  /** Only the leader has entries. */
+  /** The running and recent refreshes of login sessions. Only the leader records them. */
   readonly refreshes: RefreshLeases;
   private readonly sessions: OwnProxies;
   private readonly clock: Clock;

@@ -80,7 +80,7 @@ export class PeerClient implements AsyncDisposable {
     this.link?.sendFleet(message);
   }
 
-  /** Returns false unless a leader that knows such calls is connected and keeps up. */
+  /** Returns false if the call was not sent: no leader is connected, the leader is too old, or the stream is full. */
   sendRefreshCall(session: string, call: RefreshCall): boolean {
     return this.link?.sendRefreshCall(session, call) === true;
   }

@@ -61,7 +61,7 @@ interface Entry {
 interface DueKeys {
   readonly urgent: Set<string>;
   readonly lowPriority: Set<string>;
-  /** Since when the next low-priority key has given way. */
+  /** The time at which the first key in `lowPriority` began to wait for the urgent keys. */
   givesWaySince: number;
 }
 
@@ -126,7 +126,7 @@ export class WriteQueue implements Disposable {
       if (!this.mayBegin) return;
       const hasBegun = this.takeTurn(due);
       const isEmpty = due.urgent.size + due.lowPriority.size === 0;
-      // A request that fails at once runs this method again, which may have replaced the namespace's keys.
+      // A request that fails synchronously calls pump() again, and that call may have replaced the namespace's entry.
       if ((!hasBegun && !isEmpty) || this.due.get(namespace) !== due) continue;
       this.due.delete(namespace);
       if (!isEmpty) this.due.set(namespace, due);

@@ -78,7 +78,10 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly changesPath?: (spec: z.infer<S>) => boolean;
   /** Whether its result is never empty, so that the flow only continues by `jumpIf`. */
   readonly neverPasses?: (spec: z.infer<S>) => boolean;
-  /** For `diff`, if its role does not tell: the parts of its spec that refuse requests. A guard without any only logs. */
+  /**
+   * For `diff`, if the filter's role does not say whether it refuses requests: the parts of its spec that do. A guard
+   * that returns an empty list only logs.
+   */
   readonly refusals?: (spec: z.infer<S>) => readonly unknown[];
   /** For `diff`: the only paths that those parts refuse. An empty entry means all. */
   readonly refusedPaths?: (spec: z.infer<S>) => readonly RequestSelector['url'][];
@@ -94,8 +97,9 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly since: string;
   /** It may authenticate clients or tell the server who they are. Caches treat all requests of its routes as personal. */
   readonly identifies?: true;
+  /** The filter's part in authentication, for `validate`, `diff` and the rules of tenancy. */
   readonly authentication?: (spec: z.infer<S>) => Authentication;
-  /** The client's request headers that never survive the filter if it ends with this result. `*` matches any text. */
+  /** The client's request headers that the filter always removes if it ends with `result`. `*` matches any text. */
   readonly removedHeaders?: (spec: z.infer<S>, result: string) => readonly string[];
   /** For `explain` and the console: short phrases for the settings that change who gets what. `false` is left out. */
   readonly summary?: (spec: z.infer<S>) => readonly (string | false)[];
@@ -113,7 +117,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly servesBackendPools?: true;
   /** A node of the flow with this filter may have a `request`, which makes it a step. */
   readonly sendsSteps?: true;
-  /** Its `template` may print headers of the request, which then join the key of a cache if they come from a response. */
+  /** Its `template` may set request headers. Those that it fills from a response join the key of later caches. */
   readonly printsRequestHeaders?: true;
   /** It runs a user's module. Compile allows any result in `jumpIf`, and proxies check them after loading. */
   readonly runsModule?: true;

@@ -32,8 +32,8 @@ export interface HostMember {
   /** Set if the redirect depends on an unread certificate. Proxies then keep redirecting, or keep serving. */
   readonly redirectPlaceholder?: string;
   /**
-   * A guest with TLS on the host, while this member's paths stay open to plain HTTP. If that guest was the holder
-   * before, the paths have lost their redirect.
+   * The id of a guest that has TLS for the host. Only set if this member wants a redirect to HTTPS but gets none. If
+   * that guest was the holder before, this member's paths have lost their redirect.
    */
   readonly securedGuest?: string;
   readonly secrets: readonly string[];
@@ -259,7 +259,7 @@ function sourceOf(id: string): Source {
   return { origin: memberOrigin(id), inputs: digest(id) };
 }
 
-/** Only read for hosts where an Ingress has TLS settings. Key: as for the claims. */
+/** The TLS settings of a host. Only read if an Ingress of the host has such settings. Key: as for the claims. */
 const hostTlsCell: CellKind<HostTlsReading> = {
   name: 'ingress-host-tls',
   level: levels.servers,
@@ -270,7 +270,7 @@ const hostTlsCell: CellKind<HostTlsReading> = {
   },
 };
 
-/** What a member must be told about the TLS of its host: settings that do not apply, and a redirect that it lacks. */
+/** Findings for a member whose TLS settings do not apply to its host, or whose paths lack the redirect to HTTPS. */
 export function hostTlsFindings(read: Reader, key: string, member: HostMember, { object, path }: Place): Diagnostic[] {
   const all = member.nginx?.tls === true ? read.get(hostTlsCell, key).diagnostics : [];
   const own = all.filter((finding) => memberId(finding.object) === member.id);

@@ -43,7 +43,7 @@ interface Offer extends TlsHostClaim {
   readonly secret: string;
 }
 
-/** Sorted by age. */
+/** The offers of the members that are served and may use the host, sorted by age. */
 function offersFor(read: Reader, host: string): Offer[] {
   return [...(read.get(tlsHostClaims, host)?.entries() ?? [])].flatMap(([member, { id, secret: named, ruled }]) => {
     if (!isServed(read, id) || isForeign(read, host, { id, member })) return [];
@@ -52,19 +52,23 @@ function offersFor(read: Reader, host: string): Offer[] {
   });
 }
 
+/** The first offer of a member that has a rule for the host, or else the first offer. */
 function preferred(offers: readonly Offer[]): Offer | undefined {
   return offers.find(({ ruled }) => ruled) ?? offers[0];
 }
 
 interface SharedOffers {
   readonly offers: readonly Offer[];
-  /** The holder's offer. */
+  /** The holder's offer, if the holder has one. */
   readonly own: Offer | undefined;
   /** The namespaces with a rule for the host. */
   readonly ruling: ReadonlySet<string>;
 }
 
-/** A guest's valid certificate, if the one that clients would get instead is not valid for the host. */
+/**
+ * A guest's offer with a valid certificate. Undefined if clients get a valid certificate anyway: the holder's, or the
+ * default certificate if the holder has no usable Secret.
+ */
 function guestOffer(read: Reader, host: string, { offers, own, ruling }: SharedOffers): Offer | undefined {
   const holder = memberNamespace(own?.id ?? '');
   const guests = offers.filter(({ id }) => memberNamespace(id) !== holder && ruling.has(memberNamespace(id)));

@@ -38,7 +38,7 @@ export interface Finding {
   readonly conditions: readonly Condition[];
   readonly instances: ReadonlyMap<string, Instances>;
   readonly proxies: number;
-  /** Why the function's route does not lead to it, or null. */
+  /** Why requests for the function's route do not reach the function, or null if they do. */
   readonly routeFault: string | null;
 }
 

@@ -115,8 +115,8 @@ const conflicts: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Why the route of the function does not lead to it, or null. The condition `Routed` cannot tell that, because it also
- * reports the findings about a refused edit, while the earlier version keeps its route.
+ * Why requests for the function's route do not reach the function, or null if they do. The condition `Routed` cannot be
+ * used for this: it also reports the findings about a refused edit, although the earlier version keeps its route.
  */
 export function routeFaultOf(
   input: ConditionInput,

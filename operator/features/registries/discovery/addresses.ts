@@ -128,8 +128,8 @@ function namesIn(instances: readonly Instance[]): Set<string> {
   return new Set(instances.map(({ address }) => address).filter((address) => isIP(address) === 0));
 }
 
-/** One family only, so that no instance counts twice. */
+/** Keeps the addresses of one IP family, preferably IPv4, so that no instance counts twice. */
 function oneFamilyOf(addresses: readonly string[]): string[] {
-  const usual = addresses.filter((address) => isIP(address) === 4);
-  return (usual.length > 0 ? usual : addresses).toSorted();
+  const ipv4 = addresses.filter((address) => isIP(address) === 4);
+  return (ipv4.length > 0 ? ipv4 : addresses).toSorted();
 }

@@ -64,6 +64,7 @@ export interface SessionDeps {
   readonly tickets: (view: View) => ToProxy | null;
   readonly large: LargeUnits;
   readonly reported: (topic: string, payload: unknown) => void;
+  /** Called with the proxy's message about the refresh of a login session (login-refreshes.ts). */
   readonly onRefreshCall: (call: RefreshCall) => void;
   /** How recent the view's objects are; null = no replica can be ahead of this one. */
   readonly dated: () => Dated | null;

@@ -165,7 +165,8 @@ export class Sessions {
       });
     };
     const onRefreshCall = (call: RefreshCall): void => {
-      // Tenants control runners and sidecars, which must not hold leases or fill the share of another namespace.
+      // Tenants control runners and sidecars. These must not claim the refresh of a login session, or use up the memory
+      // that the leader has for the refreshes of another namespace.
       if (role !== 'proxies' || !this.relayRefreshCall(session, call)) session.sendRefreshReply(withoutLeader(call));
     };
     const about = { viewFor, tickets, changed, dated, reported, large: this.large, health: () => this.health };

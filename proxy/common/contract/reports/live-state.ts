@@ -91,14 +91,18 @@ export function byUrgency<T>(items: readonly T[], stateOf: (item: T) => Pick<Uni
   });
 }
 
-/** Whether degraded states may be missing. A list that is mostly filled with harmless states has had room for them all. */
+/**
+ * Whether degraded states may have been cut from the list. They get room first, so a list that mostly has harmless
+ * states contains all degraded ones.
+ */
 export function lacksDegraded({ states, truncated }: StatesPage): boolean {
   return truncated && states.filter(({ degraded }) => degraded).length > states.length / 2;
 }
 
 /**
- * Returns a test for whether a unit that has no state in the list may be degraded all the same. Because of the turns,
- * that takes a namespace which has used its whole share, mostly for states of different units.
+ * Returns a test for whether a unit may be degraded although the list has no degraded state for it. Namespaces and
+ * their units take turns (byUrgency()). A unit can therefore only be missing if its namespace has about as many states
+ * in the list as any other namespace, and those states mostly belong to different units.
  */
 export function mayHideUnits(page: StatesPage): (unit: string) => boolean {
   if (!lacksDegraded(page)) return () => false;

@@ -42,7 +42,7 @@ const storeLimits = z.strictObject({
 });
 
 const brokerService = z.strictObject({
-  /** Operators never send this. A proxy sets it while an input is unread (resolve-inputs.ts). */
+  /** Operators never send this. A proxy sets it while the operator cannot read an input (resolve-inputs.ts). */
   refusesNewClients: z.literal(true).optional().meta({ since: 25, protects: true }),
   anonymous: z.boolean(),
   brokerMode: z.boolean(),

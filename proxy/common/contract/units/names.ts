@@ -159,7 +159,7 @@ export function meshUnit(kind: NamedKind, ...parts: Parts): string {
 /** The last part of the name of the pipeline that responds with 403 to a call which a service's `allow` does not cover. */
 export const forbiddenPart = 'forbidden';
 
-/** For the pipelines of a sidecar's incoming port. */
+/** Whether a pipeline of a sidecar's incoming port is the one that responds with 403. */
 export function isForbiddingPipeline(unit: string): boolean {
   return unit.endsWith(`/${forbiddenPart}`);
 }

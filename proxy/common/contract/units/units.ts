@@ -154,8 +154,8 @@ const ownerContent = z.strictObject({
   /** For a merged owner: a listener without an exact hostname supplies certificates for its hosts only from these namespaces. */
   certificateNamespaces: strings.optional().meta({ since: 16 }),
   /**
-   * For a host that namespaces share: those whose certificates may serve it, beginning with its holder. Without the
-   * field, that is only the namespace of the first rule.
+   * For a host that several namespaces share: the namespaces whose certificates may serve the host, beginning with its
+   * holder. Without the field, only the namespace of the first rule provides certificates.
    */
   certifiers: strings.optional().meta({ since: 25 }),
   /** Hostnames of a Gateway's listeners on this TLS port: `a.io`, `*.a.io` or `` (router/hosts/host-table.ts). */

@@ -22,7 +22,7 @@ export interface NginxClaim {
   readonly restricts: boolean;
   /** A snippet may rewrite a path into that of another Ingress. */
   readonly reroutes: boolean;
-  /** See answersAll(). Also set for the redirect of a `www` name. */
+  /** See answersAll(). Also true if `from-to-www-redirect` redirects another name to the host. */
   readonly answersAll: boolean;
   /** See answersAtRoot(). */
   readonly answersAtRoot: boolean;

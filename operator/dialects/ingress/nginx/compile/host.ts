@@ -33,9 +33,9 @@ export interface NginxShare {
   readonly partlyProtected: boolean;
   /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
   readonly hasRoot: boolean;
-  /** This Ingress is a guest's, and the holder answers the requests that no path matches. */
+  /** This Ingress belongs to a guest namespace, and the holder answers the requests that no path matches. */
   readonly yieldsUnmatched: boolean;
-  /** An Ingress configures TLS settings for the host. */
+  /** Any Ingress of the host, not necessarily this one, configures TLS settings for the host. */
   readonly tls: boolean;
   /**
    * How to treat requests from a load balancer that terminates TLS. The settings come from the holder's oldest Ingress.
@@ -73,8 +73,8 @@ export function nginxShares(
   if (canaries.length === 0 && claims.every(({ nginx }) => nginx === undefined)) return [];
   const regexp = claims.some(({ nginx }) => nginx?.regexp === true);
   const partlyProtected = new Set(claims.map(({ nginx }) => nginx?.needsAnnotations === true)).size > 1;
-  const holders = claims.filter(({ id }) => memberNamespace(id) === holder.namespace);
-  const aliases = aliasesOf(read, host, holders);
+  const holderClaims = claims.filter(({ id }) => memberNamespace(id) === holder.namespace);
+  const aliases = aliasesOf(read, host, holderClaims);
   const settings = claims.flatMap(({ id, nginx }, age) =>
     (nginx?.settings ?? []).map((setting) => ({ ...setting, of: id, age })),
   );
@@ -82,14 +82,16 @@ export function nginxShares(
   const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.id ?? '';
   // Requests that match no path must reach the locations of another Ingress's server snippet, if there is one.
   const isRootFree =
-    host !== anyHost && !settings.some(({ key, of }) => key === 'server-snippet' && of !== holders[0]?.id);
-  const root = holders.find(
+    host !== anyHost && !settings.some(({ key, of }) => key === 'server-snippet' && of !== holderClaims[0]?.id);
+  const root = holderClaims.find(
     ({ nginx }, age) => isRootFree && nginx?.answersAtRoot === true && (age === 0 || !nginx.isNginxClass),
   );
-  const holderAnswersUnmatched = root !== undefined || holders.some(({ nginx }) => nginx?.answersAll === true);
+  const holderAnswersUnmatched = root !== undefined || holderClaims.some(({ nginx }) => nginx?.answersAll === true);
   const balancer = holderFirst(holder, claims)[0]?.nginx?.balancer ?? {};
   const members = claims.map((claim, age) => ({ claim, ...settingsFor(claim, { age, holder }, settings) }));
-  const open = members.filter(({ unreached }) => unreached.length > 0 && !unreached.some(({ closes }) => closes));
+  const unprotectedMembers = members.filter(
+    ({ unreached }) => unreached.length > 0 && !unreached.some(({ closes }) => closes),
+  );
   return members.map(({ claim, ...hostSettings }, age): NginxShare => {
     const own = canaries.filter(({ id }) => isNeighbour(id, claim.id));
     const matched = claim.places.flatMap(({ key }) => {
@@ -107,7 +109,8 @@ export function nginxShares(
       otherPlaces: claim.nginx?.reroutes === true ? otherPlaces(claims, age) : [],
       lostAliases: claim.nginx?.aliases.filter((alias) => alias !== host && !aliases.includes(alias)) ?? [],
       ...hostSettings,
-      unprotected: open.find(({ unreached }) => unreached.some(({ of }) => of === claim.id))?.claim.id ?? '',
+      unprotected:
+        unprotectedMembers.find(({ unreached }) => unreached.some(({ of }) => of === claim.id))?.claim.id ?? '',
       backendTlsOf: claim.nginx?.backendTls === 'bare' ? withSecret : '',
       canaries: Object.fromEntries(matched),
     };
@@ -119,7 +122,7 @@ export function isAffected({ inherited, unreached, canaries }: NginxShare): bool
   return unreached.length + Object.keys(inherited).length + Object.keys(canaries).length > 0;
 }
 
-/** The protections of other namespaces that an Ingress lacks, except for those that it ignores. */
+/** The protections of other namespaces that an Ingress lacks, except for those in its annotation `ignore`. */
 export function unreachedProtections({ unreached }: NginxShare, ignored: ReadonlySet<string>): NginxShare['unreached'] {
   return unreached.filter(({ key }) => !ignored.has(nginxPrefix + key));
 }

@@ -112,7 +112,7 @@ export class NginxRoutes {
     });
     if (this.attached.length > 0 && accessNeedsSnippets(route)) this.report([lateLoginFinding]);
     const isRoot = share.hasRoot && answersAtRoot(translation, spec.rules, host);
-    // The root has no groups, so `$1` in the URL of a `rewrite-target` is empty.
+    // The implicit path `/` has no capture groups, so `$1` in the URL of a `rewrite-target` is empty.
     const pattern = isRoot && isRedirectTarget(route.rewriteTarget) ? '/' : undefined;
     if (fallback) {
       const root = { backend: spec.defaultBackend, path: '/', pattern };

@@ -87,6 +87,7 @@ export const podCell: CellKind<Output> = {
 interface PodPort {
   readonly pod: SidecarPod;
   readonly source: Source;
+  /** `fallbackPort` stands for all ports that no container or Service declares. */
   readonly port: number;
   readonly protocol: PortProtocol;
 }
@@ -104,7 +105,7 @@ function compilePort(
   // The application listens on the address family of its Service.
   const { addresses } = pod.spec;
   const host = addresses.find((address) => address.includes(':') === exposed?.isIpv6) ?? addresses[0] ?? '';
-  // For the fallback, the sidecar replaces the port with the one that was dialled. A server needs some valid port.
+  // For `fallbackPort`, the sidecar connects to the port that the caller dialled. The 1 only satisfies the schema.
   const servers = [
     { scheme: 'http' as const, host, port: isFallback ? 1 : port, path: '', weight: -1, keepHost: true, tags: [] },
   ];
@@ -145,7 +146,7 @@ function compilePort(
     ...lists.flatMap((list) => list.slice(1, -1)),
     ...lists.flatMap((list) => list.slice(1).slice(-1)),
   ];
-  // The fallback admits exactly the callers who could also open opaque TCP.
+  // The rule of `fallbackPort` admits exactly the callers who could also open opaque TCP.
   const paths = isFallback ? unlimited : [...unlimited, ...restricted];
   if (hasRule) {
     units.push(
