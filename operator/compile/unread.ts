@@ -22,6 +22,7 @@ export function placeholderFor(read: Reader, referrer: ObjectKey, target: Object
   return isUnreadFor(read, keyOf(referrer), raw) ? placeholderOf(keyOf(referrer)) : null;
 }
 
+/** Content is also unread for a single referrer that has waited in vain for its new version (held-objects.ts). */
 function isUnreadFor(read: Reader, referrer: string, target: RawObject): boolean {
   return target.unread === true || read.get(objects, referrer)?.raw?.unreadInputs?.includes(keyOf(target)) === true;
 }

@@ -446,7 +446,7 @@ export interface CertificateRow {
   readonly notAfter: number | null;
   /** Negative once it has expired. */
   readonly daysLeft: number | null;
-  /** The certificate should have been renewed by now. A short-lived one is not overdue with a few days left. */
+  /** The certificate should have been renewed by now. A short-lived certificate may be on time with few days left. */
   readonly isOverdue: boolean;
   /** For a certificate by ACME. `problem` has the last error and the next attempt. */
   readonly renewal?: { readonly host: string; readonly isLate: boolean; readonly problem: string };

@@ -16,7 +16,7 @@ export interface Symptom extends Pick<Problem, 'kind' | 'symptom' | 'since' | 'u
 const quietSteps = 60 / stepSeconds;
 /** A few slow or refused requests are not a trend. */
 const minRequests = 5;
-/** A mean or a share says little about fewer requests than this. Both sides of a comparison need as many. */
+/** A mean or a share says little about fewer requests than this. Each side of a comparison needs this many. */
 const minSample = 20;
 const slower = { factor: 3, byMs: 50 };
 const slowMedianMs = 1_000;
@@ -110,7 +110,7 @@ export function refusingMore({ history, codes }: TrafficStats): Symptom | null {
   return { kind: 'refusing', symptom, since: rise.since, until: null, weight: refusalsOf(rise.recent).errors };
 }
 
-/** The requests, with only the refused ones as errors. */
+/** Sums the steps. `errors` counts only the refused requests, and not the failures. */
 function refusalsOf(points: readonly HistoryPoint[]): { requests: number; errors: number } {
   return { requests: sumOf(points, 'requests'), errors: sumOf(points, 'errors') - sumOf(points, 'failures') };
 }
@@ -152,7 +152,7 @@ interface Measure {
 }
 
 interface Rise extends Pick<Incident, 'since'> {
-  /** The last minute of the incident, or more if that is needed for a sample, and its value. */
+  /** The incident's last minute, extended until it has `minSample` requests. `value` is the figure of these steps. */
   readonly recent: readonly HistoryPoint[];
   readonly value: number;
   /** The steps before the incident, and their usual value. */
@@ -182,7 +182,10 @@ function ongoingRise(history: readonly HistoryPoint[], { valueOf, limitOf, befor
   return value >= limitOf(usual) ? { since: found.since, recent, value, before, usual } : null;
 }
 
-/** Joins consecutive steps until each group has `minSample` requests, beginning with the newest. The rest is left out. */
+/**
+ * Joins consecutive steps into groups of at least `minSample` requests, beginning with the newest step. The oldest
+ * steps are left out if they do not fill a group.
+ */
 function samplesOf(points: readonly HistoryPoint[]): HistoryPoint[][] {
   const samples: HistoryPoint[][] = [];
   let sample: HistoryPoint[] = [];

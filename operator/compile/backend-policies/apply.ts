@@ -35,8 +35,8 @@ export interface BackendScope {
   /** The `sessionPersistence` of the route's rule, which replaces the sticky sessions of policies. */
   readonly persistence?: PersistenceContent | undefined;
   /**
-   * For a dialect in which each Service has its own TLS settings: the fields of the pool and of its filter that a standby
-   * gets instead of those of the main Service, or why the standby cannot be used.
+   * Set by a dialect in which each Service has its own TLS settings. Returns the pool's and the filter's fields for
+   * connecting to a standby Service, which replace the main Service's fields, or why the standby cannot be used.
    */
   readonly connectionTo?: (
     service: ServiceReference & { readonly namespace: string; readonly port: number },

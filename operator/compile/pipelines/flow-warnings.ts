@@ -1,5 +1,6 @@
 // Warns about filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has
-// received it, or that read a namespace that no node uses. The pipeline is served anyway.
+// received it, or that read a namespace that no node uses. Also collects the warnings about late failures, forgeable
+// user headers and changing cache keys. The pipeline is served anyway.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';

@@ -16,7 +16,7 @@ export const referenceGrants: InputKind<Group<ReferenceGrantSpec> | null> = {
   absent: null,
 };
 
-/** The grants that name a namespace in `from`. Key: that namespace. */
+/** The grants that name a namespace in `from`, each with the namespace that grants. Key: the namespace in `from`. */
 export const receivedGrants: InputKind<Group<ReferenceGrantSpec & { readonly namespace: string }> | null> = {
   name: 'received-grants',
   level: 0,

@@ -127,7 +127,7 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
   return { spec: rest, upstreams, units, diagnostics };
 }
 
-/** Only returns the findings about a standby's own servers, because the others would repeat those of its pool. */
+/** Compiles a standby's unit. Findings that are not about its servers are dropped, because its pool reports them. */
 function compileStandby(read: Reader, name: string, { filter, use, policy }: StandbyPool) {
   const applied = backendPoliciesOf(read, filter, use);
   // The last source decides which namespace's Services the pool may use.

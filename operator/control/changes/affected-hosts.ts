@@ -176,8 +176,8 @@ export function isSame(old: Route | undefined, now: Route, changed: ReadonlySet<
   );
 }
 
-/** `rules` and `certifiers` change whenever a namespace joins or leaves a shared host, which edits no other route. */
+/** `rules` and `certifiers` change whenever a namespace joins or leaves a shared host, so they are not compared. */
 function sameSettings(a: Unit<'owner'>, b: Unit<'owner'>): boolean {
-  const members = { rules: [], certifiers: [] };
-  return a === b || sameValue({ ...a.content, ...members }, { ...b.content, ...members });
+  const ignored = { rules: [], certifiers: [] };
+  return a === b || sameValue({ ...a.content, ...ignored }, { ...b.content, ...ignored });
 }

@@ -55,7 +55,7 @@ export class Baseline {
     return this.shortlyBefore.requests === 0 ? null : { ...this.shortlyBefore, seconds: shortlySeconds };
   }
 
-  /** The five minutes, from the first step with requests on. */
+  /** The traffic of the five minutes before the change. Its duration begins with the oldest step that has requests. */
   get wholeSpan(): Span {
     const completeSteps = this.steps.findLastIndex(([requests]) => requests > 0) + 1;
     return { ...this.fiveMinutes, seconds: (completeSteps + 1) * stepSeconds };

@@ -1,5 +1,5 @@
 // A change groups the edits that were made in one namespace in quick succession. It watches the traffic of the affected
-// hosts and of the edited routes, and derives a verdict from that traffic.
+// hosts and of the changed routes, and derives a verdict from that traffic.
 //
 //   watching ─┬─ errors rise on a host or route ─▶ bad, and a problem until the errors stop or 15 minutes have passed
 //             └─ a minute has passed, or later changes have taken over all watches ─▶ good or unknown
@@ -20,7 +20,7 @@ export const changeLimits = {
   watchMs: 60_000,
   problemMs: 15 * 60_000,
   objects: 50,
-  /** If a host has more edited routes, or more removed ones, those are only watched as part of the host. */
+  /** If a host has more edited routes than this, they get no watches of their own. The same holds for removals. */
   routesPerHost: 16,
   /** After its verdict, a change keeps at most this many hosts, and this many blamed hosts and routes. */
   listedHosts: 20,
@@ -200,8 +200,8 @@ function summaryOf(watches: readonly HostWatch[]): Summary | null {
   const byOutcome = Map.groupBy(busiestFirst, (watch) => {
     const outcome = watch.outcome();
     const isEvidence = !hostsWithRoutes.has(watch);
-    const isOfOthers = outcome === 'unexplained' && watch.isOfOtherRoutes;
-    return isEvidence || (outcome !== 'good' && outcome !== 'tooFew' && !isOfOthers) ? outcome : null;
+    const failsInOtherRoutes = outcome === 'unexplained' && watch.isOfOtherRoutes;
+    return isEvidence || (outcome !== 'good' && outcome !== 'tooFew' && !failsInOtherRoutes) ? outcome : null;
   });
   // One path of an Ingress or HTTPRoute can become two routes, of which one often has no requests.
   const namesOf = (outcome: HostOutcome): string[] =>

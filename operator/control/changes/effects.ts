@@ -127,7 +127,10 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
 
 /**
  * Whether the edits of one namespace concern a changed route. One compile can cover the edits of several namespaces.
- * A team that changes a certificate of a shared host, or thereby opens the HTTPS port, only concerns its own routes.
+ * `editedBy` has the units that this namespace has edited, and `editedByAny` has those of all namespaces.
+ *
+ * A changed unit that no namespace has edited counts for every namespace. Certificates and listeners are exceptions:
+ * a new certificate of a shared host, or the HTTPS port that it opens, only concerns the namespace's own routes.
  */
 function concerns(
   { rule, units }: Route,

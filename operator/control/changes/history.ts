@@ -185,10 +185,12 @@ export class ChangeHistory implements Disposable {
   }
 
   /**
-   * Earlier changes stop watching what `change` affects, so that they are not blamed for its errors. They go on watching
-   * a route unless `change` edits that route or leaves it the requests of a removed route. A change of another namespace
-   * only ends the watch of a host with that of its last route, and ends none if it comes so soon that either change may
-   * be the cause.
+   * Earlier changes stop watching what `change` affects, so that they are not blamed for its errors. The watch of a
+   * route ends if `change` edits that route, or removes a route whose requests may now go there.
+   *
+   * If the earlier change belongs to another namespace, the watch of its host only ends when its last watch of a route
+   * on that host ends. If the two namespaces made their changes within `groupMs`, no watch ends, because either change
+   * may be the cause.
    */
   private takeOverWatches(change: Change, hosts: readonly HostEffect[]): void {
     const effects = new Map(hosts.map((effect) => [effect.name, effect]));

@@ -53,7 +53,7 @@ export const thresholds = {
   maxLastingSeconds: 50,
   /** A host has recovered once its error rate has been back at the former level for this long. */
   recoverySeconds: 3,
-  /** Successes that stay away for longer than this are no longer taken for a lull. */
+  /** If hardly any request has succeeded for this long, a pause in the traffic no longer counts as the explanation. */
   lullSeconds: 20,
 } as const;
 
@@ -171,7 +171,7 @@ export class HostWatch {
     if (this.after.requests > 0) this.causes = mergeCauses(this.causes, traffic.causes);
   }
 
-  /** `isProtective` says whether the change touches a protection of any host. */
+  /** Updates the blame and the recovery. `isProtective` says whether the change touches a protection of any host. */
   judge(isProtective: boolean, lookup: UnitLookup): void {
     if (this.route?.isRemoved === true) return;
     if (this.route === null && !this.isBlamed) this.isOfOtherRoutes = !explainsErrors(this, lookup);
@@ -200,7 +200,7 @@ export class HostWatch {
     // Two standard deviations of the number of errors at the usual rate.
     const chance = 2 * Math.sqrt(calls * usualShare * (1 - usualShare));
     const extra = doubtful - usualShare * calls;
-    // If other errors have become fewer, they can hide those of a removed route, so a fall of the total clears nothing.
+    // A fall in other errors can hide the errors of a removed route, so this check also runs if the total has fallen.
     if (this.route === null && doubtful > 0 && mayStrandClients(this, Math.max(0, extra) + chance)) return 'stranded';
     if (doubtful >= (hasEnough ? 1 : 3) && extra >= Math.max(minRise * calls, chance))
       return unanswered > after.errors ? 'unanswered' : 'unexplained';
@@ -227,7 +227,7 @@ export class HostWatch {
 
   /**
    * Any client can add refused requests, so refusals only count if they take the place of successes. Other visitors may
-   * merely pause, so the refusals must also be more than those of one page with missing images.
+   * merely pause, so there must also be more refusals than one page with missing images would cause.
    */
   private replacesSuccesses(timeline: Timeline, after: Counts): boolean {
     const { judgedSeconds, baseline } = this;
@@ -242,7 +242,8 @@ export class HostWatch {
       hasLostSuccesses(before, { ...after, seconds: judgedSeconds }, extraErrors);
     if (lostSince(calmSpan)) return true;
     // A lull just before the change leaves too few successes to lose. So if nearly all requests have been refused for a
-    // while, the mean of the five minutes counts too. That is not enough after a removal, which people make on purpose.
+    // while, the mean of the five minutes counts too. That mean is not used after a route was removed, because
+    // the refusals are then probably intended.
     const isRemoval = this.route === null && this.effect.removed.length > 0;
     return isTotal && !isRemoval && judgedSeconds >= thresholds.lullSeconds && lostSince(wholeSpan);
   }

@@ -111,10 +111,10 @@ function summaryText({ hostCount }: Change, summary: Summary, host: string): str
   ].join(' and ');
   const busiest = `the busiest ${watch.route === null ? 'host' : 'edited route'}`;
   const cached = after.cached === 0 ? '' : ' Responses from a cache do not count.';
-  const hasRisen = shareOf(after) > shareOf(before) && percent(after) !== percent(before);
+  const isRateHigher = shareOf(after) > shareOf(before) && percent(after) !== percent(before);
   switch (outcome) {
     case 'good':
-      return `${hasRisen ? 'Errors rose too little to count' : 'Errors did not rise'}: ${figures}${skipped === '' ? '' : ` Not judged, for too few counted requests: ${skipped}.`}`;
+      return `${isRateHigher ? 'Errors rose too little to count' : 'Errors did not rise'}: ${figures}${skipped === '' ? '' : ` Not judged, for too few counted requests: ${skipped}.`}`;
     case 'tooFew':
       return `There were too few requests to judge the change: ${watch.answered} on ${busiest}, and ${thresholds.minRequests} are needed.${cached}`;
     case 'failing':

@@ -24,7 +24,7 @@ export interface ObjectWait {
 }
 
 export interface ObjectSource extends AsyncDisposable {
-  /** By object key. Only a cluster's source holds objects back. */
+  /** The objects that are held back, by object key. Only a cluster's source holds objects back. */
   readonly waits?: ReadonlyMap<string, ObjectWait>;
   /** The source calls this function, if it is set, with the key of each entry of `waits` that has changed. */
   onWait?: ((key: string) => void) | undefined;

@@ -19,10 +19,10 @@ export interface UnitTrouble extends Trouble {
   readonly kind: string;
 }
 
-/** The `kind` of the state that stands for those which found no room in the proxies' list. */
+/** The `kind` of a placeholder state, which stands for the states that did not fit into the proxies' list. */
 export const unreportedKind = 'unreported';
 
-/** The states of the proxies, and a degraded one for each pipeline whose states may have been cut from their list. */
+/** Returns the proxies' states, plus a degraded placeholder for each pipeline whose states may have been cut. */
 export async function readStates({ catalogue, control }: ViewContext): Promise<StatesPage> {
   const page = await askStates(control.askFleet);
   if (!lacksDegraded(page)) return page;
@@ -48,7 +48,7 @@ export async function readTroubles(context: ViewContext): Promise<UnitTrouble[]>
   return troublesOf(context, await readStates(context));
 }
 
-/** For the start page, which says once that the list is cut. */
+/** The troubles for the start page. A cut list adds one row, instead of a placeholder for each pipeline. */
 export async function listTroubles(context: ViewContext): Promise<Listing<Trouble>> {
   const page = await askStates(context.control.askFleet);
   const text = 'The proxies have more problems than they can list, so some are not shown';

@@ -58,8 +58,8 @@ export function withOwnHost(steps: readonly Step[]): Step[] {
 }
 
 /**
- * The steps of a converted Backend, with the servers of the `fallbacks` as the standby of its pool. Null if they need
- * different protocols or TLS settings, because a pool and its standby share those.
+ * The steps of a converted Backend, with the servers of the `fallbacks` as the standby of its pool. Null if the
+ * Backends need different protocols or TLS settings, because a pool and its standby share those settings.
  */
 export function withStandby(steps: readonly Step[], fallbacks: readonly (readonly Step[])[]): Step[] | null {
   const filters = [steps, ...fallbacks].flat().map(({ filter }) => filter);

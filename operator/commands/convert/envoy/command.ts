@@ -203,7 +203,7 @@ function chartValues(policies: readonly Converted[], items: readonly Mapping[], 
     return settings;
   };
   const { tls, ...others } = collect((part) => ({ ...part.port, limits: undefined }));
-  // Several sections set limits, so each limit is decided by itself.
+  // Several sections set limits, so the first policy decides each limit separately, not `limits` as a whole.
   const limits = collect((part) => part.port?.['limits']);
   const port = Object.keys(limits).length === 0 ? others : { ...others, limits };
   const ports = [

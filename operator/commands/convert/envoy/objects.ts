@@ -199,7 +199,10 @@ export class ObjectWriter {
     return { filters: [...kept, ...pipelines], usesBackendHost: converted.some(usesBackendHost) };
   }
 
-  /** The Backends with `fallback` become the standby of the rule's other backends. If there are no others, they stay. */
+  /**
+   * The Backends with `fallback` become the standby of the rule's other backends. If no other backend gets requests,
+   * the fallbacks remain ordinary backends.
+   */
   private backendRefs(route: RawObject, written: readonly Mapping[], usesBackendHost: boolean): Mapping[] {
     const isStandby = (reference: Mapping): boolean => {
       const backend = this.backendOf(route, reference);
@@ -231,10 +234,11 @@ export class ObjectWriter {
     const steps = backend && stepsOf(backend);
     const fallbacks = rule.fallbacks.flatMap((one) => this.backendOf(route, one) ?? []);
     // A standby has no filters of its own, and a Pipeline must not reach into another namespace.
-    const isPlain = rule.fallbacks.every(
+    const canBeStandby = rule.fallbacks.every(
       (one) => listOf(one['filters']).length === 0 && (one['namespace'] ?? route.namespace) === route.namespace,
     );
-    const withFallbacks = steps && isPlain && fallbacks.length > 0 ? withStandby(steps, fallbacks.map(stepsOf)) : null;
+    const withFallbacks =
+      steps && canBeStandby && fallbacks.length > 0 ? withStandby(steps, fallbacks.map(stepsOf)) : null;
     if (fallbacks.length > 0) this.plan.report('warning', route, fallbackWarning(textOf(name), withFallbacks !== null));
     if (group !== envoyGroup) return reference;
     if (backend !== undefined)

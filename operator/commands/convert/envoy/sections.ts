@@ -13,7 +13,7 @@ import { Field } from './field.ts';
 
 export interface Step {
   readonly filter: Mapping & { readonly name: string; readonly kind: string };
-  /** If the filter ends with `result0`, the pipeline skips the next step, all remaining steps, or this many. */
+  /** If the filter ends with `result0`, the pipeline skips the next step, all later steps, or a number of steps. */
   readonly skips?: 'next' | 'all' | number;
   /** If the filter passes the request, the pipeline skips this many steps. */
   readonly passesOver?: number;
@@ -140,7 +140,10 @@ export function pipelineOf(steps: readonly Step[]): Mapping {
   return plain({ flow: [...flow, { filter: done.name }], filters: [...filters, done] });
 }
 
-/** A step that skips filters which name the user removes their headers, so that a client cannot send its own. */
+/**
+ * Returns the step's filter. If the step can skip filters that put the user's identity into headers, the filter also
+ * removes those headers, so that a client cannot forge them. Headers that `earlier` steps set are kept.
+ */
 function withRemovals({ filter }: Step, earlier: readonly Step[], skipped: readonly Step[]): Step['filter'] {
   const headersOf = (step: Step): string[] => {
     const { name: _, kind, ...fields } = step.filter;

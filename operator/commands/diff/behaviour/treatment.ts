@@ -39,7 +39,7 @@ export class Treatment {
   readonly servers: { readonly name: string; readonly filters: readonly RouteFilter[] }[] = [];
   /** The unit names of the pipelines that the requests pass through. */
   readonly pipelines: string[] = [];
-  /** The titles of the route's logins, by a fingerprint of all that their sessions depend on. */
+  /** The titles of the route's logins, by a fingerprint of the settings whose change ends a login's sessions. */
   readonly logins = new Map<string, string>();
   /** The route admits only listed addresses, or only clients with a certificate. */
   checksClients = false;
@@ -211,7 +211,8 @@ export class Treatment {
       if (scheme === 'https' && rest.tls.verify) this.protections.add('verified TLS to the server');
       const usesTls =
         rest.tls.mesh !== undefined || (scheme === 'https' && servers.every((one) => one.scheme === scheme));
-      // A request passes the rate limit of a pool before it moves to the standby, which follows the pool.
+      // A request passes a pool's rate limit before it moves to the standby. `upstreams` lists a standby right after
+      // its pool, so the last entry of `pools` has that limit.
       const rate = isStandby(pool) ? pools.at(-1)?.['rate'] : rest.rate;
       pools.push({ ...rest, rate, name: canonicalJson(backend.identity), tls: usesTls ? rest.tls : undefined });
       if (rest.rate !== undefined) this.protections.add('the rate limit of the pool');

@@ -35,7 +35,7 @@ export function findingEvents(diagnostics: readonly Diagnostic[], about: EventDr
 
 export const verdictBurst = 300;
 const verdictsPerSecond = 2;
-/** A namespace may take this many tokens from the reserve, which is as large as the burst. */
+/** A namespace that has taken fewer tokens than this may overdraw the bucket, down to minus `verdictBurst`. */
 const reservedPerNamespace = 10;
 const maxNamespaces = 1_000;
 
