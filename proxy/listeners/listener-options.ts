@@ -55,7 +55,7 @@ export interface ListenerOptions {
   /** Without it, every TLS handshake begins at once. */
   readonly handshakes?: HandshakeScheduler | undefined;
   readonly stats?: Int32Array;
-  /** For the connections that end because their client certificate is no longer trusted. */
+  /** Logs the connections that end because their client certificate is no longer trusted. */
   readonly log?: Pick<Log, 'info'>;
   /** The thread was out of memory for clients and closed a connection with a slow request head. */
   readonly onHeadDropped?: () => void;

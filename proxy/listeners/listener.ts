@@ -87,7 +87,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     this.mesh = new MeshAcceptor(options.tls, this);
     this.mesh.mode = content.meshTls;
     this.content = content;
-    // A service logs the connections that it closes.
+    // A service such as the MQTT broker logs the connections that it closes, so its port needs no second log line.
     this.certified = new CertifiedConnections(this.open, options.serviceOf?.(content) ? undefined : options.log);
     this.admission = new Admission(options, this);
     this.counters = this.admission.counters;
@@ -136,7 +136,10 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     this.admission.start();
   }
 
-  /** No connection continues under the former policy, except lasting ones whose certificates are judged again. */
+  /**
+   * Closes the connections that were accepted under the former policy. If only the settings for client certificates
+   * have changed, connections that do not speak HTTP stay open, and their certificates are checked again.
+   */
   private changePolicy(content: ListenerContent): void {
     const keepsLasting = transportPolicyOf(content) === transportPolicyOf(this.content);
     this.context.closing = true;

@@ -18,7 +18,7 @@ export class MemorySweep {
   private readonly options: ListenerOptions;
   /** Memory of connections that do not have their own account yet, in bytes. */
   private kept = 0;
-  /** The share of `connectionLifetime` that each of the oldest connections gets. */
+  /** The share of `connectionLifetime` that a connection gets. It is drawn once `minLifetimeShare` has passed. */
   private readonly lifetimeShares = new WeakMap<ServedConnection, number>();
 
   constructor(open: ReadonlySet<ServedConnection>, options: ListenerOptions) {
@@ -52,7 +52,10 @@ export class MemorySweep {
     this.kept = bytes;
   }
 
-  /** Lifetimes differ at random. Otherwise clients that connected together, as after a rollout, would always reconnect together. */
+  /**
+   * Each connection gets a random share of `lifetime`. Otherwise clients that connected together, as after a rollout,
+   * would always reconnect together.
+   */
   private isTooOld(connection: ServedConnection, now: number, lifetime: number): boolean {
     const share = (now - connection.madeAt) / lifetime;
     if (share <= minLifetimeShare) return false;

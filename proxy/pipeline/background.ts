@@ -31,7 +31,7 @@ export interface BackgroundOptions<T> {
   readonly advice?: string;
   /** 0 = fetch only once. */
   readonly refreshMs: number;
-  /** The same fetch in the filter's previous build. */
+  /** The fetch with the same key in the filter's previous build. */
   readonly former: Pick<BackgroundFetch<T>, 'value' | 'fetchedAt'> | undefined;
 }
 
@@ -114,7 +114,8 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   private settled(): void {
     const { refreshMs } = this.options;
     this.failures = 0;
-    // The age of the value counts, or a filter that is built every few minutes would never fetch again.
+    // The wait is shortened by the age of the value. Otherwise a filter that is rebuilt every few minutes would never
+    // fetch again.
     if (refreshMs === 0) this.again(0);
     else this.again(Math.max(1, refreshMs - (this.deps.now() - this.fetchedAt)));
   }

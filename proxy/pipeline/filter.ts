@@ -41,7 +41,10 @@ export interface PipelineRequest extends RequestHead {
   /** The name of the user, once a filter has verified a password or an opaque token. */
   verifiedUser?: string | undefined;
   finalize?: UpstreamRequest['finalize'];
-  /** The headers that a step has written or copied, in lower case. A cache adds their values to its key. */
+  /**
+   * The headers that a step has written or copied, or that a template has filled from the response of another call, in
+   * lower case. A cache adds their values to its key.
+   */
   cacheKeyHeaders?: readonly string[] | undefined;
 }
 
@@ -287,8 +290,8 @@ export interface FilterScope {
   /** The upstream of the pool at that path in the spec (`pools[0]`). Throws if there is none, which is a bug. */
   upstream(path: string): PoolHandle;
   /**
-   * For calls that no request has caused, such as a periodic check. Null unless this build of the filter is live, because
-   * the pool of another configuration must not get the filter's credentials. Ask at the moment of each call.
+   * For calls that no request has caused, such as a periodic check. Null unless this build of the filter is live,
+   * because the pool of another configuration must not get the filter's credentials. Ask at the moment of each call.
    */
   liveUpstream(pool: PoolHandle): Upstream | null;
   /** False for a pool that the operator's version does not support. */

@@ -11,7 +11,7 @@ export interface OriginalRequest {
   readonly route: string;
   /** The client has a certificate, or a filter on its route may tell the server who the client is. */
   readonly isIdentified: boolean;
-  /** The number of those filters. A client's certificate counts as one more. */
+  /** The number of filters on the route that may identify the client. A client's certificate counts as one more. */
   readonly identifyingFilters?: number;
 }
 

@@ -45,11 +45,14 @@ export class AbandonedWorkflows {
   }
 }
 
-/** Takes the verdict of a step on a reused response: whether the step could be built from it, and got no 401. */
+/**
+ * Tells a step with `reuse` how a later `step` has fared with its response. `isAccepted`: the later step could build
+ * its request from that response, and did not get 401.
+ */
 export type ReuseVerdicts = (step: object, isAccepted: boolean) => void;
 
 export class Workflow {
-  /** By the namespace of each step with `reuse` that has run. Null = none. */
+  /** The callback of each step with `reuse` that has run, by the namespace of that step. Null if none has run. */
   reused: Map<string, ReuseVerdicts> | null = null;
   /** The calls that steps have made, or are about to make. */
   calls = 0;

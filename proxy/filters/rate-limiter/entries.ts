@@ -28,7 +28,8 @@ export interface Entry {
 }
 
 export function compileEntries(spec: RateLimiterSpec, scope: FilterScope): Entry[] {
-  // Undefined values are left out of a limit's name, so enforced limits have the same name in all versions of the proxy.
+  // Undefined instead of false, because canonicalJson() leaves undefined values out. An enforced limit therefore has
+  // the same name, and the same fleet-wide counters, in proxies that do not know `mode`.
   const onlyLogs = spec.mode === 'log' || undefined;
   return spec.urls.map(({ methods, url, policyRef }) => {
     const name = policyRef || spec.defaultPolicyRef;

@@ -92,9 +92,12 @@ class RateLimiterFilter implements FilterInstance<Result> {
     );
   }
 
-  /** Judges a copy, because matching may rewrite the path, and `limitBy` removes the duplicates of its header. */
+  /**
+   * Handles a request in the mode `log`. The limit gets a copy of the request, because matching may rewrite the path,
+   * and `limitBy` removes the duplicates of its header.
+   */
   private log(ctx: RequestContext, request: PipelineRequest): Result {
-    // A request may be routed again, but after a refusal it would not have been.
+    // An enforced refusal would have ended the request, so a request that is routed again is reported only once.
     const refusal = ctx.sideEffects?.of(`refusal by ${this.scope.id}`);
     if (refusal?.isDone === true) return '';
     let reason: string | null;
@@ -127,7 +130,7 @@ class RateLimiterFilter implements FilterInstance<Result> {
       return `too many requests for the policy ${limit.settings.name}`;
     }
     if (permit !== undefined) permit.isDone = true;
-    // A request that had waited for its permit would have been in progress for that much longer.
+    // An enforced limit would have delayed the request by `wait`, so the request stays in flight that much longer.
     if (leave !== undefined) ctx.onDone(wait === 0 ? leave : () => void this.scope.timer(Math.ceil(wait), leave));
     return null;
   }

@@ -95,7 +95,7 @@ const spec = z.strictObject({
     .optional(),
 });
 
-/** Matches no request, because paths begin with a slash. */
+/** A spec that matches no request, because every path begins with a slash. */
 const limitsNothing = spec.parse({
   policies: [{ name: 'none' }],
   urls: [{ url: { exact: 'none' }, policyRef: 'none' }],

@@ -181,7 +181,7 @@ export const rewriterSchema = defineFilterSchema({
   since: '0.1.0',
 });
 
-/** The request headers that are set or removed on every way through the steps that ends with this result. */
+/** The request headers that are set or removed on every way through the steps that ends with the result `wanted`. */
 function headersEditedBefore(wanted: string, steps: readonly Step[]): string[] {
   const ways: string[][] = [];
   let always: string[] = [];
@@ -195,7 +195,7 @@ function headersEditedBefore(wanted: string, steps: readonly Step[]): string[] {
     if (when.length === 0) always = edited;
   }
   if (wanted === '') ways.push(always);
-  // A result that no step gives is never reached, so no header survives it.
+  // If no step gives the result, no request can take a header along that way. `*` stands for all headers.
   return ways[0]?.filter((name) => ways.every((way) => way.includes(name))) ?? ['*'];
 }
 

@@ -98,7 +98,7 @@ export const accessTokenSchema = jwtSchema.omit({ cookieName: true });
 
 export type Finding = [path: string, message: string, code?: 'SuspiciousValue'];
 
-/** The settings for the tokens of each issuer, and where they stand. `path` is the place of `spec`. */
+/** The settings for the tokens of each issuer, with their paths in the filter. `path` is the place of `spec`. */
 export function issuersOf({ issuers, ...common }: TokenSpec, path: string): { path: string; spec: TokenSpec }[] {
   if (issuers === undefined) return [{ path, spec: common }];
   return issuers.map(({ audiences = common.audiences, algorithm = common.algorithm, ...entry }, index) => ({

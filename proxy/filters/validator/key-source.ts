@@ -43,7 +43,8 @@ export function keySource(spec: TokenSpec, scope: FilterScope, path: string): Ke
   const { algorithm, jwksUrl: url = '' } = spec;
   if (url === '') return { value: keysOf(spec, scope) };
   const calls = providerCalls(scope, `${path}.service`, url);
-  // Two entries of `issuers` may have the same URL, and each needs a fetch of its own.
+  // Only the path of an entry of `issuers` ends with `]`. Two entries may have the same URL, and each needs a fetch of
+  // its own, so the key of the fetch includes the issuer.
   const entry = path.endsWith(']') ? spec.issuer : undefined;
   return scope.background(
     [url, algorithm, entry].filter(Boolean).join(' '),

@@ -100,7 +100,8 @@ export const validatorSchema = defineFilterSchema({
       return [
         ['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2`, `basicAuth` and `claims`'],
       ];
-    // An older operator ignores `claims`. Without another check it then refuses the filter, instead of admitting everybody.
+    // An older operator ignores `claims`. If `claims` is the only check, that operator refuses the filter for having no
+    // check. Beside another check, it would admit users whatever their claims are.
     if (claims !== undefined && hasOtherChecks)
       return [
         ['claims', '`claims` must be the only check of its filter; move it to a second Validator, or into `jwt`'],
@@ -167,7 +168,10 @@ function issuersIn(fields: ValidatorSpec): ReturnType<typeof issuersOf> {
   return tokenSpecsIn(fields).flatMap(([path, token]) => issuersOf(token, path));
 }
 
-/** A subject is only unique for its issuer (RFC 7519 4.1.2). */
+/**
+ * Warns if a filter with several issuers uses `sub` without `iss`. A subject is only unique for its issuer
+ * (RFC 7519 4.1.2).
+ */
 function checkSubjects(fields: ValidatorSpec): Finding[] {
   const sent = Object.values(fields.claimHeaders ?? {});
   const problem = 'two issuers may give the same subject to different users';

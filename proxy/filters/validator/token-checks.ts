@@ -21,7 +21,10 @@ interface Subject {
 class Tokens {
   readonly missing: Refusal;
   private readonly validate: ReturnType<typeof tokenValidator>;
-  /** Only set if the filter has several issuers. */
+  /**
+   * Refuses MQTT clients whose username comes from a claim, because two issuers may give the same name to different
+   * users. Null unless the filter has several issuers.
+   */
   private readonly ambiguousName: Refusal | null;
   private readonly scope: FilterScope;
   private readonly claimHeaders: ClaimHeaders;

@@ -45,7 +45,10 @@ const remembered = 2 * 1024 * 1024;
 
 type Checked = ValidToken | TokenFault | Promise<ValidToken | TokenFault>;
 
-/** `path` is the place of `spec` in the filter. The result only returns a promise while an issuer's keys are being fetched. */
+/**
+ * Returns the function that validates a token. That function only returns a promise while the keys of an issuer are
+ * being fetched. `path` is the place of `spec` in the filter.
+ */
 export function tokenValidator(spec: TokenSpec, scope: FilterScope, path: string): (token: string) => Checked {
   if (spec.issuers === undefined) {
     const rules = new TokenRules(spec, scope, path);

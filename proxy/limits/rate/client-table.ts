@@ -4,8 +4,9 @@
 //
 //   secret (4 words), lock, unused (11)  |  sets of 8 slots: (client, two words of state, free from) × 8
 //
-// Each limit uses only a quarter of the sets, scattered over the table, and a client may use several of them. So a flood at
-// one limit leaves room for the clients of all others. A slot is only reused once its state has expired. Clients that find no slot share one state. Only the insertion of a client takes the lock.
+// Each limit uses only a quarter of the sets, scattered over the table, and a client may use several of those sets.
+// So a flood at one limit leaves room for the clients of all other limits. A slot is only reused once its state has
+// expired. Clients that find no slot share one state. Only the insertion of a client takes the lock.
 
 import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
@@ -24,7 +25,10 @@ export const clientTableWords = headWords + sets * slots * slotWords;
 
 /** Bounds how many clients of one entry can have their own limiter at the same time. */
 const setsOfEntry = sets / 4;
-/** If another limit has filled all of its sets, all six sets of a client are among them once in 4,096 times. */
+/**
+ * The number of sets in which a client may have its slot. If another limit has filled its quarter of the table, only
+ * one client in 4,096 finds all of its sets full.
+ */
 const setsOfClient = 6;
 
 /** Stands for no slot. */
@@ -36,7 +40,7 @@ const maxHoldMs = 2 ** 30 * unit;
 const margin = 1000 / unit;
 
 export interface ClientMemory {
-  /** Permanent. */
+  /** The slots of all limits. These counters are never freed. */
   readonly table: Counters;
   /** The shared state of all clients that find no slot. */
   readonly crowd: Counters;
@@ -138,7 +142,10 @@ export class ClientTable implements Slot {
     return at;
   }
 
-  /** Returns the client's slot if it is in one of the client's sets. Otherwise records the first free slot of those sets. */
+  /**
+   * Returns the client's slot, or `absent` if the client has none or its slot has expired. Then `free` is the slot
+   * that the client would get.
+   */
   private look(digest: string, now: number): number {
     const table = this.table.words;
     const tag = tagOf(digest);

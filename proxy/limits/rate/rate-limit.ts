@@ -20,7 +20,7 @@ export interface LimitSettings extends LimiterPolicy {
   /** What identifies a client, such as `client address`. */
   readonly per?: string | undefined;
   readonly maxConcurrent?: number | undefined;
-  /** The owner passes the requests that the limit refuses. */
+  /** The limit's filter only reports the requests that the limit refuses, and lets them pass. */
   readonly onlyLogs?: boolean | undefined;
 }
 

@@ -53,8 +53,8 @@ export class HostQueue extends WaitQueue {
   }
 
   /**
-   * Whether clients have recently left the host's queue. forgetDepartures() does not reset this state, because the queue
-   * of a rush is often empty for a moment while its clients wait for their handshakes.
+   * Whether clients have recently left the host's queue. forgetDepartures() does not reset this state, because the
+   * queue of a rush is often empty for a moment while its clients wait for their handshakes.
    */
   isInRush(now: number): boolean {
     return now - this.lostClientsAt < givingUpMs;

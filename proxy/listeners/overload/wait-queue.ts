@@ -80,8 +80,8 @@ export class WaitQueue {
 
   /**
    * Once clients give up, the newest work begins first, because its clients are still there. The queue keeps this order
-   * for twice as long as it refuses work early. Until the older clients have shown that they wait again, no CPU is spent
-   * on a client that has probably left.
+   * for twice as long as it refuses work early. Until the older clients have shown that they wait again, no CPU is
+   * spent on a client that has probably left.
    */
   prefersNewest(now: number): boolean {
     return now - this.gaveUpAt < maxWaitMs;

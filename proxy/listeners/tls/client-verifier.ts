@@ -42,7 +42,10 @@ export class ClientVerifier {
   }
 }
 
-/** Dates are not checked, because an expired certificate or an overdue list ends no open connection. */
+/**
+ * Checks the certificates of open connections against a port's current CAs and revocation lists. Dates are not checked,
+ * because an expired certificate or an overdue list ends no open connection.
+ */
 export class ClientTrust {
   private readonly clientAuth: TlsContent['clientAuth'];
   private readonly authorities: readonly X509Certificate[];
@@ -61,7 +64,7 @@ export class ClientTrust {
     if (clientAuth === 'requested') return null;
     const path = pathToRoot(leaf, this.authorities, maxIntermediates);
     if (path === null) return 'the CA of the client certificate was removed';
-    // Like OpenSSL, this wants a list from every CA of the path as soon as there is any list.
+    // As in OpenSSL, a port that has any revocation list needs a list from every CA of the path.
     const verdicts = revoked === null ? [] : path.map((certificate) => revoked.has(certificate));
     if (verdicts.includes(true)) return 'the client certificate is revoked';
     return verdicts.includes(undefined) ? 'the CA of the client certificate has no revocation list' : null;
@@ -73,8 +76,9 @@ function authoritiesIn(pem: string): X509Certificate[] {
 }
 
 /**
- * The shortest chain from `leaf` to a self-signed certificate among `authorities`, with at most `maxDepth` intermediates.
- * Null if there is none. Checks signatures, because a client could add certificates whose names suggest a shorter chain.
+ * The shortest chain from `leaf` to a self-signed certificate among `authorities`, with at most `maxDepth`
+ * intermediates. Null if there is none. Checks signatures, because a client could add certificates whose names suggest
+ * a shorter chain.
  */
 function pathToRoot(
   leaf: X509Certificate,

@@ -1,8 +1,9 @@
 // Selects the certificate for a server name (SNI): an exact match, else a wildcard for one label (RFC 9525 6.3), else the
 // default certificate of the listener. The owner of the host has precedence, then other owners in its namespace, in order.
-// Certificates from other namespaces are only used for hosts without an owner, or if the owner names them as guests: anyone can
-// create a certificate for any name, and clients would reject it where the default one may be valid. A lookup takes two map accesses and the owner of the host,
-// regardless of the number of certificates. The runtime updates the table with owners and certificates.
+// Certificates from other namespaces are only used for hosts without an owner, or if the owner lists those namespaces
+// in `guests`. The reason is that anyone can create a certificate for any name, and clients would reject it where the
+// default one may be valid. A lookup takes two map accesses and the owner of the host, regardless of the number of
+// certificates. The runtime updates the table with owners and certificates.
 
 import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 
@@ -10,7 +11,10 @@ export interface HostOwner {
   /** Name of its unit. */
   readonly name: string;
   readonly namespace: string;
-  /** Set if other namespaces share the host: those whose certificates may stand in for the certificates of `namespace`. */
+  /**
+   * Set if several namespaces share the host, which `namespace` then holds. The other namespaces whose certificates may
+   * stand in for those of the holder.
+   */
   readonly guests?: ReadonlySet<string> | undefined;
   /** A Gateway, or an owner that shares the host with a route. It may fall back to any Gateway's certificate. */
   readonly isGateway?: boolean;
@@ -86,7 +90,7 @@ export class SniTable {
     return (ofHolder ?? find((use) => guests.has(scopeOfUnit(use.certificate))) ?? find(own))?.certificate ?? null;
   }
 
-  /** The other certificates for the host in the namespace of the `selected` one, and then in those of the host's guests. */
+  /** The other certificates for the host: those in the namespace of `selected`, and then those of the guests. */
   alternatives(host: string, selected: string): string[] {
     const namespaces = new Set([scopeOfUnit(selected), ...(this.ownerOf(host)?.guests ?? [])]);
     return [...namespaces].flatMap((namespace) =>

@@ -57,7 +57,10 @@ export function validToken(text: string): boolean {
   return text.length > 0;
 }
 
-/** The class `isValue` as a regular expression. It starts slower than a loop, but reads a token several times as fast. */
+/**
+ * The class `isValue` as a regular expression. It takes longer to start than a loop, but reads a long value, such as a
+ * bearer token, several times as fast.
+ */
 const longValue = /^[\t -~\x80-\xff]*$/;
 
 /** True for text that is valid in a field value: no control characters, one byte per character. */

@@ -13,7 +13,7 @@ import { removeMeshCaller, writeMeshCaller } from '#proxy/router/clients/mesh-ca
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import type { PortState } from './listener-runtime.ts';
 
-/** Whom a port believes about its clients. */
+/** The peers whose forwarding headers a port believes. */
 type PortTrust = Pick<PortState, 'trustedPeers' | 'addressTrust'>;
 
 /** Facts about the request that are not in its head. */
@@ -67,7 +67,10 @@ export function forwardedRequest(
   return request;
 }
 
-/** The client's protocol, from a peer that the port believes or from the connection. Must be called before the headers are changed. */
+/**
+ * The client's protocol, from a peer that the port believes or from the connection. Must be called before the headers
+ * are changed.
+ */
 export function schemeOf({ head, peer }: Exchange, { trustedPeers, addressTrust }: PortTrust): Scheme {
   const { headers, scheme: received } = head;
   if (trustedPeers.size > 0 && trustedPeers.has(peer.address))

@@ -104,7 +104,10 @@ export class RequestRun implements OpenRequest {
   private trace: TracedRequest | null | undefined = undefined;
   answered = false;
   private over = false;
-  /** Set if the request may open a tunnel, or has entered a sidecar. */
+  /**
+   * Lets Tunnels end the request if no route admits it any more. Set if the request may open a tunnel, or has entered a
+   * sidecar.
+   */
   tunnel: OpenTunnel | null = null;
   responseHeaders: HeaderList | null = null;
   /** Why the gateway responded itself. */

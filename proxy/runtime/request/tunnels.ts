@@ -1,5 +1,6 @@
-// The lasting connections of a data thread that a route has admitted: tunnels, the connections of TCP, TLS and UDP routes,
-// and all that enters a sidecar. They survive changes of the configuration, unless their route no longer admits them.
+// The long-lived connections of a data thread that a route has admitted: tunnels, the connections of TCP, TLS and UDP
+// routes, and all calls and connections that enter a sidecar. They survive changes of the configuration, unless their
+// route no longer admits them.
 
 import { SlotSet, type Slotted } from '#proxy/common/primitives/slot-set.ts';
 import { Reauthorizer, type ReauthorizerDeps, type Revocation } from '#proxy/common/process/reauthorizer.ts';

@@ -45,7 +45,10 @@ export interface UnitSink {
 export interface FleetMember {
   /** Set by the source. Lossy: returns false if no operator is connected. */
   report: ((topic: string, payload: unknown) => boolean) | null;
-  /** Set by the source. Returns false unless an operator that knows such calls is connected. */
+  /**
+   * Set by the source. Sends a call about the refresh of a login's session. Returns false unless an operator that knows
+   * such calls is connected.
+   */
   sendRefreshCall?: (call: RefreshCall) => boolean;
   onRefreshReply?: (reply: RefreshReply) => void;
   /** Called when an operator starts accepting reports. `localAddress` is the proxy's end of that connection, if it has one. */

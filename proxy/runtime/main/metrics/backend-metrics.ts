@@ -23,7 +23,10 @@ const durations = {
 
 const { callSeconds } = backendHistograms;
 
-/** Prometheus misses the counts with which a series first appears, so these are written as zero. A zero needs no slot. */
+/**
+ * Prometheus misses the counts with which a series first appears, so the series of these statuses are written as zero
+ * before the first failure. Such a zero takes no slot in the table of series.
+ */
 const usualFailures = ['500', '502', '503', '504'];
 
 export function* backendText(slots: BackendSlots, format: Format, isCompact: boolean): Generator<string> {
