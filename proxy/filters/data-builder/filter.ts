@@ -3,7 +3,7 @@
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { setMember } from '#proxy/toolkit/template/values.ts';
 import { parseYaml } from '#proxy/toolkit/template/formats/yaml.ts';
-import { dataFromResponses } from '#proxy/toolkit/template/http/template-data.ts';
+import { dataFromResponses } from '#proxy/toolkit/template/response-use.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { dataBuilderSchema } from './schema.ts';
 

@@ -6,7 +6,7 @@ import { TemplateError, Fault } from './errors.ts';
 import type { Func, Functions } from './functions/define.ts';
 import { spend, spendText } from './limits.ts';
 import type { Inserted } from './formats/yaml-places.ts';
-import { responseUse } from './response-use.ts';
+import { noteChangedMap, responseUse } from './response-use.ts';
 import type { Command, NumberConstant, Operand, Pipeline } from './tree.ts';
 import {
   JsonNumber,
@@ -55,7 +55,11 @@ export class Evaluator {
     const last = value as Eval;
     const [slot] = variables;
     if (slot === undefined) return last;
-    return changingVariable(slot, (run) => (run.variables[slot] = last(run)));
+    return (run) => {
+      const assigned = (run.variables[slot] = last(run));
+      if (responseUse.isActive) (run.slotsFromResponses ??= new Set()).add(slot);
+      return assigned;
+    };
   }
 
   /** What a command hands to the `next` one. Null becomes undefined, because Go does not distinguish them here. */
@@ -148,8 +152,12 @@ export class Evaluator {
     const values = args.map((operand, index) => this.argument(name, operand, paramOf(index)));
     if (piped !== null) values.push(converted(piped, paramOf(args.length), at));
     const result = invoke(definition, values, { isPiped: piped !== null, at });
-    const [map] = args;
-    return map?.kind === 'variable' && changesMap.test(name) ? changingVariable(map.slot, result) : result;
+    if (!changesMap.test(name)) return result;
+    return (run) => {
+      const map = result(run);
+      noteChangedMap();
+      return map;
+    };
   }
 
   /** Returns the first decisive value and does not evaluate the others. */
@@ -204,15 +212,6 @@ export class Evaluator {
 
 /** These functions change the map that is their first argument. */
 const changesMap = /^(?:set|unset|(?:mustM|m)erge\w*)$/;
-
-/** Wraps `change`, which writes the variable in `slot`. Marks the variable if its new value depends on a response. */
-function changingVariable(slot: number, change: Eval): Eval {
-  return (run) => {
-    const value = change(run);
-    if (responseUse.isActive) (run.slotsFromResponses ??= new Set()).add(slot);
-    return value;
-  };
-}
 
 function path(base: Eval, names: readonly string[], at: number): Eval {
   const [first, second, ...others] = names;

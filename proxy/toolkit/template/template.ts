@@ -13,7 +13,7 @@ import { missingValuesPrinted, printed } from './formats/format.ts';
 import { functionProblem, functions } from './functions/index.ts';
 import { type Host, beginRun, host as currentHost, maxDepth, maxText, spend, spendText } from './limits.ts';
 import { parse } from './parse.ts';
-import { responseUse } from './response-use.ts';
+import { resetResponseUse, responseUse } from './response-use.ts';
 import type { Body, Node, Operand, Pipeline, Tree } from './tree.ts';
 import { Int, isTrue, kindOf, sortedEntries, typeOf } from './values.ts';
 import type { Inserted } from './formats/yaml-places.ts';
@@ -80,11 +80,13 @@ export function runOn<T>(data: unknown, tree: Tree, execute: (run: Run) => T): T
     depth: 0,
     at: 0,
   };
-  responseUse.isActive = false;
+  resetResponseUse();
   try {
     return execute(run);
   } catch (error) {
     throw placed(error, tree.source, run.at);
+  } finally {
+    responseUse.data = null;
   }
 }
 
@@ -134,12 +136,15 @@ class Compiler {
 
   private list(nodes: readonly Node[]): Execute {
     const all = nodes.map((node) => this.node(node));
+    const decidesRest = nodes.map(mayEndTurn);
     return (run) => {
-      // In a block whose condition has read a response, all nodes depend on that response.
-      const { isActive } = responseUse;
+      // In a block whose condition has read a response, all nodes depend on that response. So do the nodes that such a
+      // block can skip with `break` or `continue`.
+      let { isActive } = responseUse;
       for (let i = 0; i < all.length; i++) {
         const signal = (all[i] as Execute)(run);
-        responseUse.isActive = isActive;
+        if (decidesRest[i] === true || responseUse.hasChangedMap) isActive = responseUse.isActive;
+        else responseUse.isActive = isActive;
         if (signal !== onward) return signal;
       }
       return onward;
@@ -261,6 +266,12 @@ class Compiler {
       return onward;
     };
   }
+}
+
+/** Whether the node contains a `break` or `continue` of the loop around the node. */
+function mayEndTurn(node: Node): boolean {
+  if (!('body' in node)) return node.kind === 'break' || node.kind === 'continue';
+  return (node.kind !== 'range' && node.body.nodes.some(mayEndTurn)) || node.body.otherwise.some(mayEndTurn);
 }
 
 function emit(run: Run, text: string): Signal {

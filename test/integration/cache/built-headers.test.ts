@@ -26,7 +26,21 @@ const rows: Record<string, object[]> = {
     ),
   ],
   mutation: [
-    builder(`{{ $d := dict }}{{ $_ := set $d "user" ${user} }}`, `headers: { X-User: [{{ $d.user }}], ${stamp} }`),
+    builder(
+      'headers:',
+      `  ${stamp}`,
+      `{{ $d := dict }}{{ $alias := $d }}{{ $_ := set $d "user" ${user} }}`,
+      '  X-User: [{{ $alias.user }}]',
+    ),
+  ],
+  'mutated-data': [
+    adaptor(`header: {}{{ $_ := set .data "user" ${user} }}`),
+    builder(`headers: { X-User: [{{ .data.user }}], ${stamp} }`),
+  ],
+  continue: [
+    builder(
+      `headers: { X-User: [{{ range list "ada" "bob" }}{{ if ne . $${user} }}{{ continue }}{{ end }}{{ . }}{{ end }}], ${stamp} }`,
+    ),
   ],
   with: [builder('headers:', `  ${stamp}`, `{{ with ${user} }}`, '  X-User: [{{ . }}]', '{{ end }}')],
   'whole-map': [builder(`headers: {{ dict "X-User" (list ${user}) | toJson }}`)],

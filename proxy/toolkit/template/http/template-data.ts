@@ -4,15 +4,12 @@ import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/p
 import { routeParams } from '#proxy/pipeline/route-params.ts';
 import { forbidSharing } from '#proxy/protocols/exchange/no-store.ts';
 import { parseJsonBody } from '../formats/json.ts';
-import { responseUse } from '../response-use.ts';
+import { dataFromResponses, responseUse } from '../response-use.ts';
 import { type Dict, GoMap, setMember } from '../values.ts';
 import type { Bodies, Message } from './template-bodies.ts';
 import { RequestObject, ResponseObject } from './template-http.ts';
 
 const noEntries: ReadonlyMap<string, unknown> = new Map();
-
-/** The `data` of those requests in which a DataBuilder has stored something that depends on a response. */
-export const dataFromResponses = new WeakSet<object>();
 
 /** The initial value of `.`. */
 export class TemplateData extends GoMap {
@@ -50,6 +47,7 @@ export class TemplateData extends GoMap {
         return dictOf(ctx.responses, (response) => this.response(response));
       case 'data':
         responseUse.isActive ||= dataFromResponses.has(ctx.data);
+        responseUse.data = ctx.data;
         return ctx.data;
       case 'claims':
         return (this.claims ??= parseJsonBody(this.readClaims()));
