@@ -275,8 +275,8 @@ export function hostTlsFindings(read: Reader, key: string, member: HostMember, {
   const all = member.nginx?.tls === true ? read.get(hostTlsCell, key).diagnostics : [];
   const own = all.filter((finding) => memberId(finding.object) === member.id);
   if (member.securedGuest === undefined) return own;
-  const message = `${memberTitle(member.securedGuest)} has TLS for ${hostOfKey(key)}, but its namespace does not hold the host, so plain HTTP requests for these paths are not redirected to HTTPS; list the host under \`tls\` here, or in the namespace that holds it`;
-  return [...own, diagnostic('HostConflict', object, path, message)];
+  const message = `${memberTitle(member.securedGuest)} has TLS for ${hostOfKey(key)}, but its namespace does not hold the host, so plain HTTP requests for these paths are not redirected to HTTPS; set \`tls\` for the host here, or in the namespace that holds it`;
+  return [...own, diagnostic('NotRedirected', object, path, message)];
 }
 
 function certificatesOf(read: Reader, host: string, { holder, members }: HostTable): string[] {

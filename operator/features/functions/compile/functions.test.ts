@@ -119,6 +119,13 @@ describe('the route of a function', () => {
     expect(messages('web', 'Ingress')[0]).toContain('FunctionSpec default/a also has Prefix /x of a.io');
   });
 
+  it("is in no conflict with a guest's certificate for its host", () => {
+    const guest = ingress('/y', aged(2, 'guest'), { tls: [{ hosts: ['a.io'], secretName: 'tls' }] });
+    const secret = { ...tlsSecret('a.io'), namespace: 'guest' };
+    const { codes } = compiled([fn('a', { route: { hosts: ['a.io'], path: '/x' } }, aged(1)), guest, secret]);
+    expect(codes('a')).toEqual(['NotRedirected']);
+  });
+
   it('is lost to an HTTPServer with its host, unless it needs no route', () => {
     const web = rawObject('HTTPServer', 'web', { port: 8080, rules: [{ paths: [{ backend: 'p' }] }] });
     expect(compiled([fn('a'), web]).codes('a')).toEqual(['RouteConflict']);

@@ -39,6 +39,13 @@ export const ingressDiagnostics = {
       'Older Ingresses have all hosts and paths of this one, so no request reaches its backends. It takes over as soon as they are deleted. Until then its address is published 20 seconds later than that of other Ingresses.',
     remedy: 'Delete the older Ingress that the message names, or use other hosts or paths.',
   },
+  NotRedirected: {
+    severity: 'warning',
+    title: 'Paths are not redirected to HTTPS',
+    cause:
+      'Only a guest of the shared host has `tls` for it, and a guest redirects only its own paths. These paths are also served over plain HTTP.',
+    remedy: 'Set `tls` for the host in this object, or in an Ingress of the namespace that holds the host.',
+  },
   ChallengeNotAllowed: {
     severity: 'warning',
     title: 'Host of the challenge belongs to another namespace',

@@ -52,7 +52,10 @@ export interface NginxShare {
   readonly overruled: readonly ForeignSetting[];
   /** Protections of another namespace, which do not apply here. `closes`: this Ingress's paths answer 503. */
   readonly unreached: readonly (ForeignSetting & { readonly closes: boolean })[];
-  /** A member of another namespace that this Ingress's protection of the host neither covers nor closes; else ``. */
+  /**
+   * A member of another namespace that this Ingress's protection of the host neither covers nor closes; else ``. A member
+   * that only stays open because it lists the annotation in `ignore` has chosen so, and is not named.
+   */
   readonly unprotected: string;
   /** The Ingress whose `proxy-ssl-secret` ingress-nginx would also use for this one; else ``. */
   readonly backendTlsOf: string;
