@@ -163,6 +163,25 @@ describe('a converted policy', () => {
   });
 });
 
+it("keeps the user of a listener's policy that must run before the Gateway's rate limit", async () => {
+  const [names, ownPort] = [['a', 'b'], await reservePort()];
+  const listeners = names.map((name) => ({ name, hostname: `${name}.test`, protocol: 'HTTP', port: ownPort }));
+  const rateLimit = { type: 'Local', local: { rules: [{ limit: { requests: 100, unit: 'Second' } }] } };
+  await using gateway = await startConverted([
+    gatewayApiObject('Gateway', 'edge', { gatewayClassName: 'easegress', listeners }),
+    envoyPolicy('BackendTrafficPolicy', 'Gateway/edge', { rateLimit }),
+    ...names.flatMap((name) => [
+      hostRoute(`${name}.test`),
+      envoyPolicy('SecurityPolicy', `Gateway/edge/${name}`, { jwt: { providers: [provider(name)] } }),
+    ]),
+    ...service('app', app.port),
+  ]);
+  for (const name of names) {
+    const { body } = await gateway.ask(ownPort, get('/', `${name}.test`, await bearer({ iss: name }), 'X-User: boss'));
+    expect(readMirrored(String(body)).headers['x-user'], name).toBe('bot');
+  }
+});
+
 it.each<[string, Mapping]>([
   ['needs a section `jwt`', { oidc: oidc({ passThroughAuthHeader: true }) }],
   ['jwt.optional', { oidc: oidc(), jwt: { optional: true, providers: [provider('sso')] } }],

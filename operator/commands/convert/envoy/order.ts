@@ -79,7 +79,12 @@ export class Order {
         other.policy.object.kind !== policy.object.kind &&
         other.policy.steps.some(({ phase = -1 }) => phase > first),
     );
-    const exempt = [...this.otherListeners(attachment, isWidened), ...routes.map(isRoute)];
+    const listeners = this.otherListeners(attachment, isWidened);
+    // Before a widened policy, the policy of another listener may have run, and `other-listener` keeps the headers that they have set.
+    const skips = [
+      ...skipIf('other-listener', 'all', isWidened ? listeners : []),
+      ...skipIf('has-own-policy', 'all', [...(isWidened ? [] : listeners), ...routes.map(isRoute)]),
+    ];
     const steps = policy.steps.flatMap((step, index) => {
       const isOwn = (one: Placed): boolean => one.attachment === attachment && one.filter === step.filter;
       const leaving = this.routesWith(
@@ -94,10 +99,7 @@ export class Order {
         step,
       ];
     });
-    return {
-      section: isWidened ? '' : attachment.section,
-      steps: [...skipIf('has-own-policy', 'all', exempt), ...steps],
-    };
+    return { section: isWidened ? '' : attachment.section, steps: [...skips, ...steps] };
   }
 
   /** The steps that answer the CORS preflights of routes before the logins of this Gateway. */

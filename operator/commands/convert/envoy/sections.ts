@@ -152,7 +152,7 @@ function withRemovals({ filter }: Step, earlier: readonly Step[], skipped: reado
     return schema === undefined || spec === undefined ? [] : forgeableHeadersOf({ schema, spec });
   };
   const names = new Set(skipped.flatMap(headersOf));
-  // In the Pipeline of a route, this step skips a Gateway's filters, and another Gateway may have set the same headers.
+  // The policy of the request's own listener or Gateway may have set the same headers before this step.
   if (names.size === 0 || filter.name === 'other-listener') return filter;
   for (const name of earlier.flatMap(headersOf)) names.delete(name);
   const removals = Array.from(names, (name) => ({ requestHeader: { name, value: '' } }));
