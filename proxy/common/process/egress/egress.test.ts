@@ -197,8 +197,11 @@ it.each([
   left.abort();
   await expect(leaving).rejects.toThrow('aborted');
   expect(proxy.responses).toHaveLength(32);
+  // A single connection that becomes idle must give its place to a waiting call too.
+  proxy.responses.shift()?.end('far');
+  await expect.poll(() => proxy.responses.length).toBe(32);
   for (const response of proxy.responses.splice(0)) response.end('far');
-  await expect.poll(() => proxy.responses.length).toBe(8);
+  await expect.poll(() => proxy.responses.length).toBe(7);
   for (const response of proxy.responses) response.end('far');
   expect(new Set(await Promise.all(calls))).toEqual(new Set(['far']));
 });

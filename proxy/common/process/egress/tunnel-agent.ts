@@ -22,6 +22,10 @@ export function withTunnels(agent: Agent): Agent {
   // be sent if the tunnel of the request before it failed.
   const limit = new TunnelLimit(agent.maxSockets);
   agent.maxSockets = Number.POSITIVE_INFINITY;
+  // A waiting request cannot take an idle connection, so newer requests would reuse that connection and overtake it.
+  agent.on('free', (socket: Socket, options: ClientRequestArgs) => {
+    if (limit.hasWaiting(agent.getName(options))) socket.destroy();
+  });
   agent.createConnection = (options: ClientRequestArgs & TunnelOption, done) => {
     // Node ignores the socket if there is an error.
     const give = done as (error: unknown, socket?: Duplex | null) => void;
@@ -51,6 +55,10 @@ class TunnelLimit {
 
   constructor(max: number) {
     this.max = max;
+  }
+
+  hasWaiting(name: string): boolean {
+    return (this.destinations.get(name)?.waiting.size ?? 0) > 0;
   }
 
   async open(name: string, { open, signal }: Tunnel): Promise<Socket> {
