@@ -18,6 +18,7 @@ import {
 import { afterDelay } from '#proxy/pipeline/later.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
+import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { matchPath } from '#proxy/toolkit/fields/path-match.ts';
 import { compileEntries, type Entry } from './entries.ts';
 import { type RateLimiterSpec, rateLimiterSchema } from './schema.ts';
@@ -104,7 +105,7 @@ class RateLimiterFilter implements FilterInstance<Result> {
     try {
       reason = this.countAsIfEnforced(ctx, { ...request, headers: request.headers.clone() });
     } catch (error) {
-      if (!(error instanceof PathError)) throw error;
+      if (!(error instanceof PathError || error instanceof EffortError)) throw error;
       reason = error.message;
     }
     if (reason === null) return '';

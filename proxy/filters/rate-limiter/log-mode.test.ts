@@ -88,6 +88,12 @@ it('changes neither the path nor the headers', () => {
   expect({ end: aboveRoot.end, tags: tagsOf(aboveRoot) }).toEqual({ end: 'passed', tags: [expect.any(String)] });
 });
 
+it('passes a path that is too long for its regular expression', () => {
+  const urls = [{ url: { regex: '(?:a|b){900}c' }, policyRef: 'p' }];
+  const run = bench('log', onePerSecond, { urls }).send(`/${'a'.repeat(60_000)}`);
+  expect({ end: run.end, tags: tagsOf(run) }).toEqual({ end: 'passed', tags: [expect.stringContaining('too long')] });
+});
+
 it('counts and reports a request once, also if it is routed again', () => {
   const trial = bench('log', onePerSecond);
   const reportsOfRerouted = (): number => {
