@@ -183,20 +183,22 @@ export const rewriterSchema = defineFilterSchema({
 
 /** The request headers that are set or removed on every way through the steps that ends with the result `wanted`. */
 function headersEditedBefore(wanted: string, steps: readonly Step[]): string[] {
-  const ways: string[][] = [];
-  let always: string[] = [];
+  const always = new Set<string>();
+  // `always` only grows, so every later way shares what it held at the first way. Only that way's `own` edits can be lost.
+  let common: { readonly always: readonly string[]; readonly own: readonly string[] } | undefined;
+  const commonWith = (own: readonly string[]): NonNullable<typeof common> =>
+    common === undefined
+      ? { always: [...always], own }
+      : { ...common, own: common.own.filter((name) => always.has(name) || own.includes(name)) };
   for (const { when = [], do: actions } of steps) {
     const end = actions.findIndex(({ result, respond }) => (result ?? respond) !== undefined);
-    const edited = [
-      ...always,
-      ...actions.slice(0, end === -1 ? undefined : end).flatMap((one) => one.requestHeader?.name ?? []),
-    ];
-    if (end !== -1 && (actions[end]?.result ?? 'responded') === wanted) ways.push(edited);
-    if (when.length === 0) always = edited;
+    const own = actions.slice(0, end === -1 ? undefined : end).flatMap((one) => one.requestHeader?.name ?? []);
+    if (end !== -1 && (actions[end]?.result ?? 'responded') === wanted) common = commonWith(own);
+    if (when.length === 0) for (const name of own) always.add(name);
   }
-  if (wanted === '') ways.push(always);
+  if (wanted === '') common = commonWith([]);
   // If no step gives the result, no request can take a header along that way. `*` stands for all headers.
-  return ways[0]?.filter((name) => ways.every((way) => way.includes(name))) ?? ['*'];
+  return common === undefined ? ['*'] : [...common.always, ...common.own];
 }
 
 function refuses(one: z.infer<typeof step>): boolean {
