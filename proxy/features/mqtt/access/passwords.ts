@@ -14,8 +14,8 @@ export const maxWaitingChecks = 10_000;
  */
 export const longWaitMs = 500;
 
-/** The user's entry if the password is right. After `busy` a client should retry, and `hasLeft` means it has closed. */
-type Outcome = PasswordHash | 'wrong' | 'busy' | 'hasLeft';
+/** The user's entry if the password is right. After `busy` or `fileRemoved`, a client should retry. */
+type Outcome = PasswordHash | 'wrong' | 'busy' | 'fileRemoved' | 'hasLeft';
 
 interface Credentials {
   readonly username: string;
@@ -89,8 +89,7 @@ function dropIfLeft({ connection, resolve }: Check): boolean {
 }
 
 async function verify(users: PasswordFile['users'] | undefined, { username, password }: Credentials): Promise<Outcome> {
-  // The password file was removed while the client waited, so the client should try again under the new settings.
-  if (users === undefined) return 'busy';
+  if (users === undefined) return 'fileRemoved';
   const entry = users.get(username);
   // An unknown user is checked against another user's hash, so that the time of a refusal does not reveal which users
   // exist.

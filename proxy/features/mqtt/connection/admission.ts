@@ -77,6 +77,7 @@ export async function admit(
     const entry = password ? await broker.passwordQueue.check({ username, password }, receiver) : 'wrong';
     if (entry === 'hasLeft' || receiver.closed) return undefined;
     if (entry === 'busy') return settle(refused('unavailable', 'Too many passwords are waiting to be checked.'));
+    if (entry === 'fileRemoved') return settle(refused('unavailable', "The broker's passwords have changed."));
     // mosquitto also answers "not authorized", not "bad user name or password".
     if (entry === 'wrong') return settle(refused('notAuthorized', 'The user is unknown or the password is wrong.'));
     login = { ...login, hash: entry.hash };

@@ -130,8 +130,8 @@ export class RunningBroker {
       onError: (error) => this.failed(error),
       onIncident: (incident) => {
         log.incident(incident);
-        const isShort = this.store.figures().sessionBytes > this.limits.maxSessionBytes * SHARES.backlog;
-        if (incident.reason === 'quotaExceeded' && isShort) this.reportBudget(log);
+        if (incident.reason !== 'quotaExceeded') return;
+        if (this.store.figures().sessionBytes > this.limits.maxSessionBytes * SHARES.backlog) this.reportBudget(log);
       },
     });
   }

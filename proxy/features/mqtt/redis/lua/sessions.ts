@@ -190,6 +190,8 @@ local function detach(session, reason)
   session.node, session.connection = nil, nil
   session.expirySeconds = math.min(session.expirySeconds, limits.maxSessionExpirySeconds)
   if session.expirySeconds == 0 then return discard(session) end
+  -- Another proxy has applied a lower limit that this proxy does not know yet, so capExpiry must run again.
+  if session.expirySeconds > totals.appliedExpiry then totals.appliedExpiry = -1 end
   presenceChanged(session)
   session.expiresAt = now + session.expirySeconds * 1000
   call('ZADD', 'session-expiry', session.expiresAt, session.id)
