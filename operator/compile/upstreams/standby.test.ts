@@ -145,6 +145,15 @@ describe('a standby', () => {
     ]);
   });
 
+  it.each(['http', 'https'])(
+    'is warned of once if its certificates are not verified, behind a pool with %s',
+    (scheme) => {
+      const serversAt = (url: string) => ({ service: undefined, servers: [{ url }] });
+      const pool = { ...serversAt(`${scheme}://a.test`), standby: serversAt('https://b.test'), tlsVerify: false };
+      expect(compiled(proxying(pool)).findings).toEqual([expect.stringContaining('TlsNotVerified')]);
+    },
+  );
+
   it('needs servers', () => {
     expect(compiled(proxying({ standby: {} })).findings).toEqual([
       'Pipeline/default/p InvalidPool spec.filters[0].pools[0].standby',

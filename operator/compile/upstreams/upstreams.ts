@@ -119,7 +119,8 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
       upstreams[standbyOf(use.path)] = standbyOf(name);
       const compiled = compileStandby(read, standbyOf(name), standby);
       units.push(compiled.unit);
-      diagnostics.push(...compiled.found);
+      const isWarned = found.some(isAboutVerification);
+      diagnostics.push(...compiled.found.filter((one) => !(isWarned && isAboutVerification(one))));
     } else diagnostics.push(...standby.found);
     if (applied !== null) rest = withInherited(rest, use, applied);
   }
@@ -137,10 +138,16 @@ function compileStandby(read: Reader, name: string, { filter, use, policy }: Sta
   const made = emit('upstream', name, withoutSessions, filter.sources);
   const unused = [...ineffective, 'standby', 'loadBalance.stickySession', 'compression', 'bufferRequests'];
   const place = `${filter.place.path}.${use.path}`;
+  const isAboutServers = ({ path }: Diagnostic): boolean =>
+    path.startsWith(`${place}.servers`) || path.startsWith(`${place}.service`);
   return {
     unit: applied === null ? made : withPolicyNote(made, applied, unused),
-    found: found.filter(({ path }) => path.startsWith(`${place}.servers`) || path.startsWith(`${place}.service`)),
+    found: found.filter((one) => isAboutServers(one) || isAboutVerification(one)),
   };
+}
+
+function isAboutVerification({ code }: Diagnostic): boolean {
+  return code === 'TlsNotVerified';
 }
 
 /**
