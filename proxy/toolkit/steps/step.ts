@@ -146,7 +146,7 @@ export class StepNode implements Step {
   private judgeReused(ctx: Context, field: string, isAccepted: boolean): void {
     for (const [namespace, report] of ctx.shared.workflow?.reused ?? []) {
       const reads = ({ field: reader, source = namespace }: ResponseRead): boolean =>
-        reader.startsWith(field) && source === namespace;
+        source === namespace && reader.startsWith(field) && ['', '.', '['].includes(reader.charAt(field.length));
       if (this.template.responseReads.some(reads)) report(this, isAccepted);
     }
   }
@@ -296,7 +296,8 @@ export class StepNode implements Step {
     const reason = `${cause.field}: ${cause.message}`;
     const { code, status } = classify(cause);
     const failure = new ProxyError(code, `${this.title}: ${reason}`, { status, cause });
-    if (status >= 500) this.judgeReused(ctx, cause.field, false);
+    // A failure of the whole request is a limit or an overload, which no reused response has caused.
+    if (status >= 500 && cause.field !== 'request') this.judgeReused(ctx, cause.field, false);
     // The messages of template functions may quote their arguments, which the console must not show.
     const isSafeToShow = cause.cause === undefined || cause.cause instanceof ValueFault;
     if (status >= 500)
