@@ -81,16 +81,13 @@ export class ForwardingUpstream implements Forwarder {
     this.failures.dispose();
   }
 
-  /** Resolves the cached names of unreachable addresses again, because the names may have moved. */
+  /** The names of unreachable addresses may have moved, so the next request for such a name resolves it again. */
   private recheck(failures: readonly ServerFailures[]): void {
     const unreachable = new Set(
       failures.map(({ endpoint, isUnreachable }) => isUnreachable && serverOf(endpoint, 0).host),
     );
-    for (const [host, { addresses, until }] of this.names) {
-      // If DNS fails, the next request that needs a new answer reports that failure.
-      if (until > this.deps.now() && addresses.some((address) => unreachable.has(address)))
-        this.resolve(host).catch(() => {});
-    }
+    for (const [host, { addresses }] of this.names)
+      if (addresses.some((address) => unreachable.has(address))) this.names.set(host, { addresses, until: -Infinity });
   }
 
   private known(host: string): readonly string[] | null {

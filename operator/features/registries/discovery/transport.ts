@@ -134,7 +134,7 @@ export class Transport {
         return this.endpoint.secure ? await this.secured(socket, alpn) : socket;
       } catch (error) {
         failure = this.failure(error);
-        if (!(failure instanceof RegistryError) || failure.reason !== 'Unreachable') break;
+        if (!(failure instanceof RegistryError) || failure.reason !== 'Unreachable') throw failure;
       }
     }
     nameCache.noteConnection(this.endpoint.host, true);
