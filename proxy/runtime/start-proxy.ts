@@ -107,7 +107,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   if (settings.unusableCpuRequest !== undefined) {
     const { threads, unusableCpuRequest: cpuRequest } = settings;
     const remedy =
-      "with the chart's autoscaler, set proxy.threads to this number of threads, so that its CPU target fits";
+      "the CPU target of the chart's autoscaler only fits if proxy.threads is set to this number of threads";
     log.info({ threads, cpuRequest, remedy }, 'the proxy has fewer data threads than its Pod requests CPUs');
   }
   const metrics = createMetrics(log);
