@@ -122,7 +122,7 @@ function summaryText({ hostCount }: Change, summary: Summary, host: string): str
     case 'unexplained':
       return `It is not certain that the change caused the errors: ${figures}${cached}`;
     case 'stranded':
-      return `A removed route had clients, and they may be among those that get errors: ${figures}`;
+      return `Clients of a removed route may be among those that get errors: ${figures}`;
     case 'unanswered':
       return `The change cannot be judged, because ${percent({ ...after, errors: after.abandoned + after.open })} of ${host} got no response: the requests are still waiting, or their clients gave up.`;
     case 'silent':

@@ -83,7 +83,7 @@ describe('a quiet host', () => {
 
 describe('a removed route', () => {
   it.each([
-    { clients: 'fail', rate: 4, status: 404, verdict: 'unknown', text: 'A removed route had clients' },
+    { clients: 'fail', rate: 4, status: 404, verdict: 'unknown', text: 'Clients of a removed route' },
     { clients: 'are served by another route', rate: 4, status: 200, verdict: 'good', text: 'Errors did not rise' },
     { clients: 'have long gone', rate: 0, status: 404, verdict: 'good', text: 'Errors did not rise' },
   ])('is $verdict if its clients $clients', async ({ rate, status, verdict, text }) => {
