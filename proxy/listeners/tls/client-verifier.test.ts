@@ -1,7 +1,10 @@
 import { X509Certificate } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:tls';
+import { expect, it, onTestFinished } from 'vitest';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import { createAuthority, linkAuthorities } from '#proxy/common/primitives/crypto/certificate.ts';
+import { listen } from '#proxy/common/process/http-server.ts';
 import * as openssl from '#test/support/fixtures/revoked.ts';
 import { issueClient, revocationList, testAuthority, tlsContent, validFor } from '#test/support/fixtures/tls.ts';
 import { ClientTrust } from './client-verifier.ts';
@@ -47,4 +50,17 @@ it.each<[string, keyof typeof certificates, Partial<TlsContent>, RegExp | null]>
 ])('judges an open connection with %s', (_, name, settings, expected) => {
   const trust = new ClientTrust(tlsContent({ clientAuth: 'required', ca: root.certificate, ...settings }));
   expect(trust.refusalOf(certificates[name])).toEqual(expected && expect.stringMatching(expected));
+});
+
+it('judges the chain of a real connection, however often its certificate has been read', async () => {
+  const { certificate: cert, key } = other.server('localhost');
+  const server = createServer({ cert, key, requestCert: true, rejectUnauthorized: false });
+  const port = await listen(server, { host: '127.0.0.1', port: 0 });
+  const chain = { cert: belowIntermediate.certificate + intermediate.certificate, key: belowIntermediate.key };
+  const client = connect({ host: '127.0.0.1', port, servername: 'localhost', ca: other.ca, ...chain });
+  onTestFinished(() => void (client.destroy(), server.close()));
+  const [socket] = await once(server, 'secureConnection');
+  const trust = new ClientTrust(tlsContent({ clientAuth: 'required', ca: root.certificate }));
+  const judge = () => trust.refusalOf(socket.getPeerX509Certificate());
+  expect({ first: judge(), second: judge() }).toEqual({ first: null, second: null });
 });
