@@ -43,6 +43,12 @@ export const loginRows = [
     'UserInfo claims and the refresh token are left out, then the login gets 502; the filter event `too_long`',
   ],
   [
+    'decrypted sessions and recent refreshes, per OIDCAdaptor and data thread',
+    'about 4 MiB each',
+    'none',
+    'the least recently used are dropped, which ends no session',
+  ],
+  [
     'recent token refreshes that the threads of a proxy share',
     `${count(refreshTableEntries)}, in ${size(refreshTableWords * 4)}`,
     'none',

@@ -18,7 +18,7 @@ interface Sample {
   readonly mebibytes: number;
 }
 
-/** Tables with a retention, such as the statistics, fill until this minute. */
+/** Tables with a retention, such as the statistics, are full by minute 15. A long run can afford a later baseline. */
 function baselineOf(minutes: number): number {
   return minutes >= 30 ? 25 : 15;
 }

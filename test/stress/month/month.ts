@@ -72,6 +72,9 @@ async function run(): Promise<void> {
   const devices = await Devices.install(shop.namespace, gateway.mqttPort, valkey.address);
   const teams = { shop: shop.namespace, blog: new Namespace(cluster.namespace.client, 'blog') };
   await shareHost(teams, proxies);
+  // A thread prepares a changed certificate at its next handshake. These are enough to reach every thread.
+  for (let turn = 0; turn < 20 * settings.threads; turn++)
+    await balance(proxies, turn).ask(`https://${hosts.site}/k/0`, { hasOwnConnection: true });
   // The clients close their idle connections meanwhile.
   const [prometheus] = await Promise.all([startMonitoring(gateway), sleep(6000)]);
   stack.use(prometheus);
@@ -107,9 +110,6 @@ async function openShop({ namespace: { client }, port }: ClusterFleet, proxies: 
   };
   await shop.namespace.install(shopObjects(shop));
   await Promise.all(editedRoutes.map((route) => untilServed(proxies, route, 0)));
-  // A thread prepares a certificate at its first handshake. These are enough to reach every thread.
-  for (let turn = 0; turn < 20 * settings.threads; turn++)
-    await balance(proxies, turn).ask(`https://${hosts.site}/k/0`, { hasOwnConnection: true });
   return shop;
 }
 
