@@ -9,8 +9,8 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { type DaySettings, parseSteps } from './plan.ts';
 
-/** 0.6.0. */
-const previousRelease = 'e1cb7906';
+/** 0.7.0. */
+const previousRelease = 'a0671e7c';
 const root = path.join(import.meta.dirname, '../../..');
 
 const { values } = parseArgs({

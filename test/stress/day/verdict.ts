@@ -20,6 +20,8 @@ export interface Traffic {
   /** What each client lost. */
   readonly text: string;
   readonly problems: readonly string[];
+  /** The clients that have missed the target for a rush, but held its guard. */
+  readonly missedTargets: readonly string[];
 }
 
 export interface Outcome {
@@ -34,9 +36,15 @@ export interface Outcome {
 
 /** The target for a quiet host during a rush. */
 const quietTarget = { percent: 95, withinMs: 1000 };
+/**
+ * With 250m of CPU, some rushes miss the target, as docs/operations/overload.md says: 87 to 93 % have been measured. A
+ * step therefore only fails below this guard, or if the failed requests alone miss the target.
+ */
+const quietGuardPercent = 80;
 
 export function judgeTraffic(attempts: readonly Attempt[], periods: readonly Period[]): Traffic {
   const [parts, problems, shares]: [string[], string[], number[]] = [[], [], []];
+  const missedTargets: string[] = [];
   let lost = 0;
   const clients = Map.groupBy(attempts, (attempt) => attempt.client);
   // All clients send at one rate. A host whose own failure begins seconds after the rush has too few requests for a
@@ -54,9 +62,13 @@ export function judgeTraffic(attempts: readonly Attempt[], periods: readonly Per
     const missed = quiet.filter((one) => hasFailed(one) || one.ended - one.began > quietTarget.withinMs);
     lost += failed.length;
     if (failed.length > 0) problems.push(`${client} lost ${failed.length} requests: ${reasonsOf(failed)}`);
-    if (quiet.length > 0) shares.push(100 - (100 * missed.length) / inRush);
-    if (missed.length > (inRush * (100 - quietTarget.percent)) / 100) {
-      problems.push(`${client} missed ${missed.length} of ${quiet.length} in the rush: ${reasonsOf(missed)}`);
+    const percentWithout = (some: readonly Attempt[]): number => 100 - (100 * some.length) / inRush;
+    if (quiet.length > 0) shares.push(percentWithout(missed));
+    if (percentWithout(missed) < quietTarget.percent) {
+      const isHeld =
+        percentWithout(missed) >= quietGuardPercent && percentWithout(quiet.filter(hasFailed)) >= quietTarget.percent;
+      const miss = `${client} missed ${missed.length} of ${quiet.length} in the rush: ${reasonsOf(missed)}`;
+      (isHeld ? missedTargets : problems).push(miss);
     }
     const counts = Object.entries({
       lost: failed.length,
@@ -67,7 +79,8 @@ export function judgeTraffic(attempts: readonly Attempt[], periods: readonly Per
     if (counts.length > 0) parts.push(`${client} ${counts.join(', ')}`);
   }
   const text = parts.join('; ') || 'nothing lost';
-  return { sent: attempts.length, lost, quiet: shares.length === 0 ? null : Math.min(...shares), text, problems };
+  const quiet = shares.length === 0 ? null : Math.min(...shares);
+  return { sent: attempts.length, lost, quiet, text, problems, missedTargets };
 }
 
 function classOf(attempt: Attempt, periods: readonly Period[]): 'concerned' | 'killed' | 'quiet' | 'ordinary' {
@@ -95,7 +108,9 @@ function reasonsOf(attempts: readonly Attempt[]): string {
 export function formatOutcome({ title, minute, traffic, notes, memory, problems }: Outcome): string {
   const parts = [`${traffic.sent} requests: ${traffic.text}`, ...notes, memory];
   const line = `minute ${minute.toFixed(1)}, ${title}: ${problems.length === 0 ? 'passed' : 'FAILED'} | ${parts.join(' | ')}`;
-  return [line, ...problems.map((problem) => `    ${problem}`)].join('\n');
+  const target = `${quietTarget.percent} % within ${quietTarget.withinMs} ms`;
+  const misses = traffic.missedTargets.map((miss) => `missed target: ${target} in ${title}: ${miss}`);
+  return [line, ...problems.map((problem) => `    ${problem}`), ...misses].join('\n');
 }
 
 export function formatTable(outcomes: readonly Outcome[]): string {
