@@ -41,6 +41,7 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
     /# response www-authenticate: none => Bearer error="insufficient_scope"/,
     'the client is told which scopes it needs (RFC 6750)',
   ],
+  [2, /^claims .* # response cache-control: none => no-store$/, "no cache may keep the refusal of one user's claims"],
   [2, /^keys .* # status: 401 => 400$/, 'a Validator refuses a wrong API key with 400'],
   [
     27,
