@@ -449,6 +449,6 @@ export interface CertificateRow {
   /** The certificate should have been renewed by now. A short-lived certificate may be on time with few days left. */
   readonly isOverdue: boolean;
   /** For a certificate by ACME. `problem` has the last error and the next attempt. */
-  readonly renewal?: { readonly host: string; readonly isLate: boolean; readonly problem: string };
+  readonly renewal?: { readonly host: string; readonly problem: string };
   readonly objects: readonly ObjectRef[];
 }

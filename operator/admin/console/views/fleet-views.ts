@@ -145,18 +145,12 @@ function isOverdue({ content }: Unit<'certificate'>, now: number): boolean {
   return content.certificate !== '' && isRenewalOverdue(content, now);
 }
 
-function renewalOf({ control, now }: ViewContext, unit: Unit<'certificate'>): Pick<CertificateRow, 'renewal'> {
+function renewalOf({ control }: ViewContext, unit: Unit<'certificate'>): Pick<CertificateRow, 'renewal'> {
   if (!isAutoCert(unit.name)) return {};
   const host = lastPartOfUnit(unit.name);
   const findings = unit.origins.flatMap((origin) => control.compiler.diagnostics().get(keyOf(origin)) ?? []);
   const failure = findings.find(({ code, facts }) => code === 'CertificateNotIssued' && facts?.host === host);
-  return {
-    renewal: {
-      host,
-      isLate: isOverdue(unit, now()),
-      problem: failure?.message ?? '',
-    },
-  };
+  return { renewal: { host, problem: failure?.message ?? '' } };
 }
 
 /** Certificates are public, so permission to read an object that serves one is enough, without its Secret. */
