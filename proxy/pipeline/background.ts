@@ -31,7 +31,7 @@ export interface BackgroundOptions<T> {
   readonly advice?: string;
   /** 0 = fetch only once. */
   readonly refreshMs: number;
-  /** The fetch with the same key in the filter's previous build. */
+  /** What the filter fetched before its pipeline was edited. The value is reused, so that requests need not wait again. */
   readonly former: Pick<BackgroundFetch<T>, 'value' | 'fetchedAt'> | undefined;
 }
 

@@ -48,7 +48,10 @@ export async function readTroubles(context: ViewContext): Promise<UnitTrouble[]>
   return troublesOf(context, await readStates(context));
 }
 
-/** The troubles for the start page. A cut list adds one row, instead of a placeholder for each pipeline. */
+/**
+ * Returns the troubles for the start page. If the proxies have more problems than they can list, one row says so. The
+ * placeholders of readStates() would fill the page with a row for each pipeline.
+ */
 export async function listTroubles(context: ViewContext): Promise<Listing<Trouble>> {
   const page = await askStates(context.control.askFleet);
   const text = 'The proxies have more problems than they can list, so some are not shown';

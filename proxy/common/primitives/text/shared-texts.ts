@@ -3,7 +3,7 @@
 // gone, so a table also limits the total length of its texts. Otherwise it would keep every former version of a long
 // block list.
 
-/** The texts of a table may have at most `maxEntries` times this many characters in total. */
+/** A table is also full when the total length of its texts exceeds `maxEntries` × `charactersPerEntry`. */
 const charactersPerEntry = 1024;
 
 /** A bounded cache whose keys are texts. */
