@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { lastRequest, onNextRest, shrinkThreadAtRest } from './at-rest.ts';
+import { lastRequest, onNextRest, shrinkProcessAtRest, shrinkThreadAtRest } from './at-rest.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -24,6 +24,19 @@ it.each([
     vi.advanceTimersByTime(1000);
   }
   expect(heap.trimHeap).toHaveBeenCalledTimes(trims);
+});
+
+it.each([
+  ['is trimmed once if it has grown', 30, 1],
+  ['is left alone if it has hardly grown', 5, 0],
+])('a resting sidecar %s', (_, grownMb, trims) => {
+  vi.useFakeTimers();
+  vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ utilization: 0, idle: 0, active: 0 });
+  const [size, trim] = [vi.fn(() => 90 * 2 ** 20), vi.fn()];
+  shrinkProcessAtRest(size, trim);
+  size.mockReturnValue((90 + grownMb) * 2 ** 20);
+  vi.advanceTimersByTime(60_000);
+  expect(trim).toHaveBeenCalledTimes(trims);
 });
 
 it('runs a postponed collection once, when requests have paused for ten seconds', () => {

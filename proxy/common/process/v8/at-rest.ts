@@ -2,6 +2,7 @@
 // only shrinks it during a collection, which may not happen for hours in an idle thread.
 
 import { repeatContained } from '../clock.ts';
+import { residentBytes } from '../container-memory.ts';
 import { collectYoung, lastingBytes, trimHeap } from './collect.ts';
 
 const restMs = 10_000;
@@ -23,16 +24,31 @@ export function hadRecentRequest(): boolean {
 
 /** For a data thread. Keeps the compiled code, unless the heap is large and has grown since it was last trimmed. */
 export function shrinkThreadAtRest(heap = { lastingBytes, collectYoung, trimHeap }): Disposable {
-  let smallestBytes = heap.lastingBytes();
+  const trimIfGrown = trimmerOf(heap.lastingBytes, heap.trimHeap);
   return onEachRest(() => {
     heap.collectYoung();
-    const bytes = heap.lastingBytes();
-    if (bytes < largeHeapBytes) return;
-    smallestBytes = Math.min(smallestBytes, bytes);
-    if (bytes - smallestBytes < worthwhileBytes) return;
-    heap.trimHeap();
-    smallestBytes = heap.lastingBytes();
+    if (heap.lastingBytes() >= largeHeapBytes) trimIfGrown();
   });
+}
+
+/**
+ * For a sidecar, whose memory counts in every Pod. V8's memory reducer only starts again after a full collection, which
+ * steady traffic may never cause. The resident size decides, because V8's compilers leave freed memory in the allocator
+ * even if the heap has hardly grown.
+ */
+export function shrinkProcessAtRest(size = residentBytes, trim = trimHeap): Disposable {
+  return onEachRest(trimmerOf(size, trim));
+}
+
+/** Returns a function that calls `trim` if the size has grown enough since it was smallest. */
+function trimmerOf(size: () => number, trim: () => void): () => void {
+  let smallestBytes = size();
+  return () => {
+    smallestBytes = Math.min(smallestBytes, size());
+    if (size() - smallestBytes < worthwhileBytes) return;
+    trim();
+    smallestBytes = size();
+  };
 }
 
 /** Calls `shrink` once, after the next ten seconds without a request or steady work. */

@@ -20,6 +20,7 @@ import { useSidecarKeepAlive } from '#proxy/common/process/keep-alive.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
+import { shrinkProcessAtRest } from '#proxy/common/process/v8/at-rest.ts';
 import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
@@ -172,6 +173,7 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
     settings.intercept === 'on' ? (await import('../interception/start.ts')).startIntercepting : startSidecar;
   await using sidecar = await start(settings, log);
   using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
+  using _trimming = shrinkProcessAtRest();
   compileWhenBusy(() => sidecar.calls());
   if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
   log.info({ graceMs: settings.grace, deadlineMs: settings.deadline }, 'sidecar is shutting down');
