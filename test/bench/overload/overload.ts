@@ -128,6 +128,7 @@ async function capacityOf(crowd: Crowd, warmUpSeconds: number): Promise<number> 
   await crowd.saturate(warmUpSeconds);
   let best = 0;
   for (let second = 0; second < 4; second++) best = Math.max(best, await crowd.saturate(1));
+  if (best === 0) throw new Error('the capacity is unknown, because no response came within a second');
   return best;
 }
 
@@ -224,16 +225,16 @@ export async function measureBelowCapacity({ dir }: Settings): Promise<Figure[]>
   const setup = { dir, upstreamPort: origin.port, cores: '0,1' };
   // With 400 connections, the requests of a pause do not reach the limit of streams.
   const crowdOf = ({ port }: Contestant): Crowd => new Crowd(port, mainHost, { size: 400, timeoutMs: 30_000 });
-  let capacity = 0;
+  let fullCapacity = 0;
   {
     await using first = await startGateway(peer, setup);
     using crowd = crowdOf(first);
-    capacity = await capacityOf(crowd, 6);
+    fullCapacity = await capacityOf(crowd, 6);
   }
   await using gateway = await startGateway(peer, setup);
   using crowd = crowdOf(gateway);
   const figures: Figure[] = [];
-  const atHalfLoad = async (what: string, event: () => Promise<unknown>): Promise<void> => {
+  const atHalfLoad = async (what: string, event: () => Promise<unknown>, capacity = fullCapacity): Promise<void> => {
     const stop = new AbortController();
     const offered = crowd.offer(capacity / 2, stop.signal);
     await event();
@@ -253,14 +254,16 @@ export async function measureBelowCapacity({ dir }: Settings): Promise<Figure[]>
     await sleep(1000);
     process.kill(gateway.pid, 'SIGCONT');
   });
+  {
+    // This situation comes before the new routes, whose garbage would take the whole quota for seconds.
+    using _unlimited = { [Symbol.dispose]: () => group.limitCpu(null) };
+    group.limitCpu(millicores);
+    await atHalfLoad(`a quota of ${millicores}m`, () => sleep(4000), await capacityOf(crowd, 2));
+  }
   await atHalfLoad('10,000 new routes', () => addRoutes(gateway, origin.port));
   await atHalfLoad('a full garbage collection', async () =>
     (await fetch(`http://127.0.0.1:${debugPort}/debug/memory`)).text(),
   );
-  group.limitCpu(millicores);
-  using _unlimited = { [Symbol.dispose]: () => group.limitCpu(null) };
-  capacity = await capacityOf(crowd, 2);
-  await atHalfLoad(`a quota of ${millicores}m`, () => sleep(4000));
   return figures;
 }
 
