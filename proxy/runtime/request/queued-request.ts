@@ -62,8 +62,7 @@ export class QueuedRequest implements Work, CpuAccount {
   }
 
   private readonly onAbort = (): void => {
-    this.queue.remove(this);
-    this.queue.departures++;
+    this.owner.backlog.abandon(this.queue, this);
     this.owner.abandon(this.exchange);
   };
 
