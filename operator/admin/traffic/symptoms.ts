@@ -16,7 +16,7 @@ export interface Symptom extends Pick<Problem, 'kind' | 'symptom' | 'since' | 'u
 const quietSteps = 60 / stepSeconds;
 /** A few slow or refused requests are not a trend. */
 const minRequests = 5;
-/** A mean or a share of fewer requests is unreliable, so an incident and the usual traffic before it each need this many. */
+/** The fewest requests that give a reliable mean or share. Both an incident and the traffic before it need this many. */
 const minSample = 20;
 const slower = { factor: 3, byMs: 50 };
 const slowMedianMs = 1_000;

@@ -41,7 +41,7 @@ export class Backlog {
   /** When a turn last left requests waiting for longer than `briefWaitMs`. */
   private behindAt = Number.NEGATIVE_INFINITY;
   private overloadedAt = Number.NEGATIVE_INFINITY;
-  /** The beginning and the latest turn of the period in which requests have waited for longer than `shortWaitMs`. */
+  /** The latest period in which requests waited for longer than `shortWaitMs`. Both values are times. */
   private readonly longWaits = { since: Number.NEGATIVE_INFINITY, until: Number.NEGATIVE_INFINITY };
   private longestWaitMs = 0;
 

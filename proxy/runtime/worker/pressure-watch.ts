@@ -68,7 +68,7 @@ export class PressureWatch implements Swept, Disposable {
   private readonly pauseOptimizer: (isPaused: boolean) => void;
   private readonly garbage: GarbageLimit;
   private reportedAt = 0;
-  /** When the thread was last not short of CPU. */
+  /** The last time at which the thread had enough CPU. */
   private calmAt = 0;
   /** True at first, because this thread may replace one that crashed during its pause. */
   private mayHavePaused = true;

@@ -40,7 +40,7 @@ export function shrinkProcessAtRest(size = residentBytes, trim = trimHeap): Disp
   return onEachRest(trimmerOf(size, trim));
 }
 
-/** Returns a function that calls `trim` if the size has grown enough since it was smallest. */
+/** Returns a function that calls `trim` if `size()` is at least `worthwhileBytes` above its minimum since the last trim. */
 function trimmerOf(size: () => number, trim: () => void): () => void {
   let smallestBytes = size();
   return () => {
