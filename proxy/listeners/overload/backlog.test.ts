@@ -111,7 +111,8 @@ class Thread {
       for (const work of waiting) {
         if (this.now - work.since <= timeoutMs) break;
         waiting.delete(work);
-        this.backlog.abandon(this.backlog.queueOf(host), work);
+        this.backlog.queueOf(host).remove(work);
+        this.backlog.queueOf(host).departures++;
       }
     }
   }
@@ -160,14 +161,6 @@ describe('a thread with patient clients', () => {
     expect(new Thread().loop(400, shop(0, { costMs })).run(1500).backlog.isBehind).toBe(isBehind);
   });
 
-  it('only suspects a rush in the first five seconds of long waits', () => {
-    const thread = new Thread().run(3000, shop(0.5));
-    const suspectsAfter = (ms: number): boolean => thread.run(ms).backlog.mayBeRush;
-    expect(suspectsAfter(0)).toBe(false);
-    thread.loop(2000, shop(0));
-    expect([500, 4000, 2000, 10_000].map(suspectsAfter)).toEqual([true, true, false, false]);
-  });
-
   it('refuses only what has waited for five seconds, and reports it once', () => {
     const thread = new Thread().run(7000, shop(3));
     expect(thread.refused.size).toBe(0);
@@ -214,22 +207,6 @@ describe('a thread with patient clients', () => {
 });
 
 describe('a thread whose clients give up', () => {
-  it.each([
-    { clients: 8, waitMs: 1000, mayRefuse: true, isOverloaded: true },
-    { clients: 7, waitMs: 1000, mayRefuse: true, isOverloaded: false },
-    { clients: 100, waitMs: 50, mayRefuse: true, isOverloaded: false },
-    { clients: 100, waitMs: 1000, mayRefuse: false, isOverloaded: false },
-  ])('notices an overload before the turn ends: %o', ({ clients, waitMs, mayRefuse, isOverloaded }) => {
-    const { backlog, now } = new Thread(mayRefuse);
-    backlog.admits(now);
-    for (let client = 0; client < clients; client++) {
-      const work: Work = { since: now - waitMs, older: null, newer: null, begin() {}, refuse() {}, abort() {} };
-      backlog.add(backlog.queueOf('shop'), work);
-      backlog.abandon(backlog.queueOf('shop'), work);
-    }
-    expect(backlog.isOverloaded).toBe(isOverloaded);
-  });
-
   it.each([
     { quotaMs: 100, timeoutMs: 1000 },
     { quotaMs: 20, timeoutMs: 1000 },

@@ -41,8 +41,6 @@ export class Backlog {
   /** When a turn last left requests waiting for longer than `briefWaitMs`. */
   private behindAt = Number.NEGATIVE_INFINITY;
   private overloadedAt = Number.NEGATIVE_INFINITY;
-  /** The latest period in which requests waited for longer than `shortWaitMs`. Both values are times. */
-  private readonly longWaits = { since: Number.NEGATIVE_INFINITY, until: Number.NEGATIVE_INFINITY };
   private longestWaitMs = 0;
 
   /** `later` runs its argument at the end of the current turn of the event loop. */
@@ -68,11 +66,6 @@ export class Backlog {
     return this.now() - this.overloadedAt < givingUpMs;
   }
 
-  /** Requests have recently begun to wait long, and their clients have not yet shown whether they will give up. */
-  get mayBeRush(): boolean {
-    return this.now() - this.longWaits.since < maxWaitMs;
-  }
-
   isInRush(host: string): boolean {
     return this.queues.get(host)?.isInRush(this.now()) === true;
   }
@@ -89,16 +82,6 @@ export class Backlog {
     queue.push(work);
   }
 
-  /**
-   * Removes a request whose client has left. A thread can lose thousands of clients within one turn, so the thread counts
-   * as overloaded at once, and not only at the end of that turn.
-   */
-  abandon(queue: HostQueue, work: Work): void {
-    queue.remove(work);
-    if (++queue.departures < fewDepartures || !this.mayRefuse) return;
-    if (this.turnBeganAt - work.since > shortWaitMs) this.overloadedAt = this.turnBeganAt;
-  }
-
   /** Charges a host for work on a running request. A measurement is bounded, because it may include a pause of the thread. */
   charge(queue: HostQueue, ms: number): void {
     if (queue.usedInTurnMs === 0) this.active.add(queue);
@@ -112,7 +95,7 @@ export class Backlog {
     return {
       [Symbol.dispose]: () => {
         this.isRehearsing = false;
-        this.behindAt = this.overloadedAt = this.longWaits.since = this.longWaits.until = Number.NEGATIVE_INFINITY;
+        this.behindAt = this.overloadedAt = Number.NEGATIVE_INFINITY;
       },
     };
   }
@@ -199,7 +182,6 @@ export class Backlog {
       const isHurried = lacksRoom || now - queue.gaveUpAt < givingUpMs;
       const limitMs = this.isRehearsing ? 0 : isHurried ? shortWaitMs : maxWaitMs;
       const waitMs = queue.longestWaitMs(now);
-      if (waitMs > shortWaitMs) this.noteLongWait(now);
       if (waitMs > limitMs || (waitMs > shortWaitMs && queue.departures >= fewDepartures)) this.overloadedAt = now;
       // Refusals are gathered for a moment, so that those of one connection share a write.
       if (waitMs < limitMs + Math.min(limitMs, shortWaitMs / 2)) continue;
@@ -209,11 +191,6 @@ export class Backlog {
       }
       queue.wasEmptiedByRefusals = queue.length === 0;
     }
-  }
-
-  private noteLongWait(now: number): void {
-    if (now - this.longWaits.until > givingUpMs) this.longWaits.since = now;
-    this.longWaits.until = now;
   }
 }
 

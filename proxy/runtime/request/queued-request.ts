@@ -62,7 +62,8 @@ export class QueuedRequest implements Work, CpuAccount {
   }
 
   private readonly onAbort = (): void => {
-    this.owner.backlog.abandon(this.queue, this);
+    this.queue.remove(this);
+    this.queue.departures++;
     this.owner.abandon(this.exchange);
   };
 

@@ -110,7 +110,7 @@ it('lets a full collection finish undisturbed, and rests before the next unless 
 });
 
 it('pauses the optimiser for the first minute of each overload, and never leaves it paused', () => {
-  const backlog = { isOverloaded: false, mayBeRush: false, takeReport: () => ({ waitMs: 0, hosts: [] }) };
+  const backlog = { isOverloaded: false, takeReport: () => ({ waitMs: 0, hosts: [] }) };
   const calls: boolean[] = [];
   const watch = new PressureWatch({
     index: 0,
@@ -133,8 +133,7 @@ it('pauses the optimiser for the first minute of each overload, and never leaves
   expect([callsAt(1, false), callsAt(100, false)]).toEqual([[false], []]);
   expect([101, 159, 160, 161].map((second) => callsAt(second, true))).toEqual([[true], [true], [false], []]);
   expect([callsAt(162, false), callsAt(163, true), callsAt(164, false)]).toEqual([[], [true], [false]]);
-  backlog.mayBeRush = true;
-  expect(callsAt(165, false)).toEqual([true]);
+  callsAt(165, true);
   watch[Symbol.dispose]();
   expect(calls).toEqual([false]);
 });

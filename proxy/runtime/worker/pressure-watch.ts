@@ -42,7 +42,7 @@ export interface PressureDeps {
   readonly descriptors: number;
   readonly clients: ClientSlots;
   readonly loads: ThreadLoads;
-  readonly backlog: Pick<Backlog, 'isOverloaded' | 'mayBeRush' | 'takeReport'>;
+  readonly backlog: Pick<Backlog, 'isOverloaded' | 'takeReport'>;
   readonly handshakes?: HandshakeScheduler;
   readonly idle: IdleConnections;
   readonly report: (report: OverloadReport) => void;
@@ -68,7 +68,7 @@ export class PressureWatch implements Swept, Disposable {
   private readonly pauseOptimizer: (isPaused: boolean) => void;
   private readonly garbage: GarbageLimit;
   private reportedAt = 0;
-  /** The last time at which the thread had enough CPU. */
+  /** The last time at which the thread was not overloaded. */
   private calmAt = 0;
   /** True at first, because this thread may replace one that crashed during its pause. */
   private mayHavePaused = true;
@@ -93,7 +93,8 @@ export class PressureWatch implements Swept, Disposable {
       shortageOf('descriptors', sockets, descriptors, threads) ??
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
-    this.pauseOptimizerInRush(now);
+    const isOverloaded = this.deps.backlog.isOverloaded || this.deps.handshakes?.isOverloaded === true;
+    this.pauseOptimizerInRush(now, isOverloaded);
     if (now - this.reportedAt >= recentMs) this.report(now);
   }
 
@@ -103,15 +104,9 @@ export class PressureWatch implements Swept, Disposable {
     Object.assign(pressure, { memory: null, other: null, excessDescriptors: 0 });
   }
 
-  /**
-   * The pause begins before the first clients leave. Their departures run new branches, so V8 would compile the request
-   * path again, and a running compilation cannot be stopped.
-   */
-  private pauseOptimizerInRush(now: number): void {
-    const { backlog, handshakes } = this.deps;
-    const lacksCpu = backlog.mayBeRush || backlog.isOverloaded || handshakes?.isOverloaded === true;
-    if (!lacksCpu) this.calmAt = now;
-    const isPaused = lacksCpu && now - this.calmAt < maxOptimizerPauseMs;
+  private pauseOptimizerInRush(now: number, isOverloaded: boolean): void {
+    if (!isOverloaded) this.calmAt = now;
+    const isPaused = isOverloaded && now - this.calmAt < maxOptimizerPauseMs;
     // The pause is renewed in each sweep, because all threads share the flag and another thread may have cleared it.
     if (isPaused || this.mayHavePaused) this.pauseOptimizer(isPaused);
     this.mayHavePaused = isPaused;
