@@ -9,7 +9,9 @@ import { connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { askTls } from '#test/support/fixtures/tls.ts';
 import { listen } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 import { makeCertificate } from './compare/certificates.ts';
 import { startContestant } from './compare/contestant.ts';
 import { headlinePeers } from './compare/rows.ts';
@@ -44,6 +46,10 @@ async function measureDistance(): Promise<Figure> {
   const values: Record<string, number> = {};
   for (const peer of [easegress, ...headlinePeers]) {
     await using gateway = await startContestant(peer, options);
+    // Traefik listens before it has loaded its routes and its certificate.
+    await until(`${peer.name} serves`, async () =>
+      (await askTls({ port: gateway.port })).text.startsWith('HTTP/1.1 200'),
+    );
     const seconds = [];
     while (seconds.length < rounds) seconds.push(await uploadSeconds(gateway.port));
     values[peer.name] = median(seconds);
