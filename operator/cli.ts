@@ -17,7 +17,7 @@ import type { LocalCommand } from './commands/input/local.ts';
 import type { Terminal } from './commands/terminal.ts';
 
 const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<number>>> = {
-  serve: runServeCommand,
+  serve: async (argv) => (await import('./commands/serve/serve.ts')).serveCommand(argv, terminal, loadRouter),
   run: runBoth,
   operator: runOperatorCommand,
   proxy: runProxyCommand,
@@ -250,13 +250,7 @@ function missing({ operator, tokenFile, caFile, ca }: ProxySettings): string | n
   return null;
 }
 
-async function runServeCommand(argv: readonly string[]): Promise<number> {
-  (await import('#proxy/common/process/v8/heap-flags.ts')).collectWhenCalm();
-  return (await import('./commands/serve/serve.ts')).serveCommand(argv, terminal, loadRouter);
-}
-
 async function runBoth(argv: readonly string[]): Promise<number> {
-  (await import('#proxy/common/process/v8/heap-flags.ts')).collectWhenCalm();
   const { runEnvironment } = await import('./commands/run/run-environment.ts');
   const { readRunArguments, runGateway } = await import('./commands/run/run.ts');
   const asked = readRunArguments(argv, runEnvironment(process.env, process.stderr));

@@ -4,6 +4,7 @@ import { warnOfUntestedNode } from '#proxy/common/process/build.ts';
 import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onShutdown, onReopen } from '#proxy/common/process/shutdown.ts';
+import { trimAfterStart } from '#proxy/common/process/v8/after-load.ts';
 import { type Proxy, type ProxyOptions, startProxyWith } from '#proxy/runtime/start-proxy.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
 import { keepHeapsSmall } from '#proxy/common/process/v8/heap-flags.ts';
@@ -21,6 +22,7 @@ export async function runProxy(settings: ProxySettings, options: Partial<ProxyOp
   warnOfUntestedNode(log);
   keepHeapsSmall();
   await using proxy = await startProxy(settings, { ...options, log, warmsUp: settings.warmUp });
+  trimAfterStart();
   using _reopen = onReopen(() => {
     proxy.runtime.threads.post({ type: 'reopenLog' });
     proxy.log.info({ file: settings.accessLog }, 'reopened the access log');

@@ -4,6 +4,7 @@
 import { holdYoungGeneration } from '#proxy/common/process/v8/heap-flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
+import { trimStart } from '#proxy/common/process/v8/after-load.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
@@ -27,6 +28,8 @@ export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
       state = 'running';
       // The timer lets the proxy acknowledge its units first.
       runtime.setTimer('warm-up', 0, () => {
+        // A later collection would compete with the warm-up or with the first clients.
+        trimStart();
         void warmUpThreads(runtime, protocols.includes('https'), log).then(() => (state = 'done'));
       });
     },

@@ -1,6 +1,6 @@
 import { GCProfiler } from 'node:v8';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { trimAfter, trimUnlessServing } from './after-load.ts';
+import { trimAfter, trimStart, trimUnlessServing } from './after-load.ts';
 import { lastRequest } from './at-rest.ts';
 import { trimHeap } from './collect.ts';
 
@@ -17,6 +17,19 @@ beforeEach(() => {
 afterEach(() => {
   vi.useRealTimers();
   vi.restoreAllMocks();
+});
+
+function blocksForTrim(action: () => void): boolean {
+  const profiler = new GCProfiler();
+  profiler.start();
+  action();
+  // A trim repeats the full collection, whereas V8 itself may finish one at any time.
+  return profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length > 1;
+}
+
+// This test comes first, because any other trim also counts as the trim of the start.
+test('trims the garbage of the start only once', () => {
+  expect([blocksForTrim(trimStart), blocksForTrim(trimStart)]).toEqual([true, false]);
 });
 
 test('trims the heap once after a large change, when the process is idle', () => {
@@ -67,10 +80,6 @@ test.each([
   ['does not block a thread that has had a request since', 9000, false],
 ])('%s', (_, ageMs, blocks) => {
   vi.useRealTimers();
-  const profiler = new GCProfiler();
   lastRequest.at = performance.now() - ageMs;
-  profiler.start();
-  trimUnlessServing();
-  // A trim repeats the full collection, whereas V8 itself may finish one at any time.
-  expect(profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length > 1).toBe(blocks);
+  expect(blocksForTrim(trimUnlessServing)).toBe(blocks);
 });

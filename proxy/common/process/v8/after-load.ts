@@ -22,14 +22,32 @@ const maxCompactedBytes = 32 * 1024 * 1024;
 /** The objects of the warm-up only become garbage once its sockets have closed. */
 const socketsClosedMs = 50;
 const compactionMs = 150;
+/** A warm-up, if there is one, usually begins within this time after the start. */
+const startMs = 1000;
 
 const smallChanges = new SmallChanges();
+let isStartTrimmed = false;
 let calmWatch: NodeJS.Timeout | undefined;
 
 /** Never blocks a thread that serves requests, as even the main thread does in a sidecar and with `--threads 0`. */
 export function trimUnlessServing(): void {
+  isStartTrimmed = true;
   if (hadRecentRequest()) collectIncrementally();
   else trimHeap();
+}
+
+/**
+ * Collects the garbage of the main thread's start, unless the heap has already been trimmed or a large load is under way.
+ * V8's memory reducer would only collect that garbage some seconds later, in competition with the first clients.
+ */
+export function trimStart(): void {
+  if (!isStartTrimmed && getHeapStatistics().used_heap_size < smallHeapBytes) trimUnlessServing();
+  isStartTrimmed = true;
+}
+
+/** For a proxy that has no warm-up, or that still waits for its first units. */
+export function trimAfterStart(): void {
+  setTimeout(trimStart, startMs).unref();
 }
 
 /** Trims a data thread's heap after a large first configuration. The warm-up follows, so its compiled code is kept. */

@@ -72,9 +72,9 @@ const calmMs = 2000;
 const knowsDelays = Number.parseInt(process.versions.node, 10) >= 26;
 
 /**
- * Each command that starts a proxy calls this function before it loads its code, because loading already schedules the
- * memory reducer. By default the garbage of the start stays for half a minute. The proxy may then be in a rush, and under
- * a CPU quota the main thread's collection stops the data threads too.
+ * `easegress proxy` calls this function before it loads its code, because loading already schedules the memory reducer.
+ * By default the reducer runs half a minute later. The proxy may then be in a rush, and under a CPU quota the main
+ * thread's collection stops the data threads too.
  */
 export function collectWhenCalm(): void {
   if (!knowsDelays) return;
