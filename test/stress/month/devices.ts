@@ -143,8 +143,9 @@ export class Devices {
     const session = { clientId: name, clean: false, properties: { sessionExpiryInterval: 3600 } };
     const attempt = () => connectClient(this.portOf(proxy), { ...this.credentialsOf(name), ...session });
     // A new revocation list closes the TLS handshakes that are in progress, so a device tries a second time.
+    // The kernel resets such a connection if the broker has not read all of its data.
     return attempt().catch((error: unknown) => {
-      if (messageOf(error) !== closedBeforeConnack) throw error;
+      if (![closedBeforeConnack, 'read ECONNRESET'].includes(messageOf(error))) throw error;
       return attempt();
     });
   }
