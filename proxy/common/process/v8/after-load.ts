@@ -22,7 +22,7 @@ const maxCompactedBytes = 32 * 1024 * 1024;
 /** The objects of the warm-up only become garbage once its sockets have closed. */
 const socketsClosedMs = 50;
 const compactionMs = 150;
-/** A warm-up, if there is one, usually begins within this time after the start. */
+/** The delay of trimAfterStart(). The warm-up usually begins earlier, and then trims the heap itself. */
 const startMs = 1000;
 
 const smallChanges = new SmallChanges();
@@ -45,7 +45,7 @@ export function trimStart(): void {
   isStartTrimmed = true;
 }
 
-/** For a proxy that has no warm-up, or that still waits for its first units. */
+/** Schedules trimStart() for a proxy that has no warm-up, or that still waits for its first configuration. */
 export function trimAfterStart(): void {
   setTimeout(trimStart, startMs).unref();
 }
