@@ -13,7 +13,7 @@ import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import { type AffectedHosts, type HostRoutes, type Route, type UnitVersions } from './affected-hosts.ts';
 import { type ChangedRoute, type ChangedRules, describeRoutes, editedRoutes, removedRoutes } from './changed-routes.ts';
 import type { Versions } from './edits.ts';
-import { isProtective, mayProtect } from './protections.ts';
+import { changesAccess, changesCertificate, mayProtect } from './protections.ts';
 
 export interface HostEffect extends ChangedRules {
   readonly name: string;
@@ -26,8 +26,8 @@ export interface HostEffect extends ChangedRules {
   readonly endpoints: readonly string[];
   /** The added and edited routes. */
   readonly edited: readonly ChangedRoute[];
-  /** Whether the edits touch a protection of this host, or remove one of its routes. */
-  readonly isProtective: boolean;
+  /** Whether the edits remove a route of this host, or touch one of its protections other than a certificate. */
+  readonly mayTightenLimits: boolean;
 }
 
 export interface Effect {
@@ -90,7 +90,8 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
       );
       return isPlain && errors.length > 0 && errors.every(isBackendFault);
     };
-    const protects = omitted > 0 || isProtective(host, units, hasWrongBackend);
+    const mayTightenLimits = omitted > 0 || changesAccess(host, units, hasWrongBackend);
+    const protects = mayTightenLimits || changesCertificate(host, units);
     const [editedOnes, removedOnes] = [editedRoutes(host, units.changed), removedRoutes(host)];
     const editedByAny = new Set(blamed.map(([unit]) => unit));
     for (const [effect, own] of Map.groupBy(blamed, ([, object]) => effectOf(object))) {
@@ -104,7 +105,7 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
         name: host.name,
         target: targetOf(host, routes),
         routedBy,
-        isProtective: protects,
+        mayTightenLimits,
         edited: describeRoutes(ownEdited, false),
         removed: describeRoutes(removedOnes.filter(isOwn), true),
         editedRules: new Set(ownEdited.map(({ rule }) => rule.name)),

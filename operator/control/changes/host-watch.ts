@@ -131,7 +131,7 @@ export class HostWatch {
   restart(effect: HostEffect, now: number): void {
     // The new entries appear twice, so that they both come first and overwrite the old values.
     const editedBy = new Map([...effect.editedBy, ...this.effect.editedBy, ...effect.editedBy]);
-    const { edited, removed, editedRules, isProtective } = this.effect;
+    const { edited, removed, editedRules, mayTightenLimits } = this.effect;
     // A route may have been removed and added again, or edited and then removed. Its latest state counts.
     const routes = new Map(
       [...edited, ...removed, ...effect.edited, ...effect.removed].map((route) => [route.key, route]),
@@ -143,7 +143,7 @@ export class HostWatch {
       edited: [...routes.values()].filter(({ isRemoved }) => !isRemoved),
       removed: [...routes.values()].filter(({ isRemoved }) => isRemoved),
       editedRules: new Set([...editedRules, ...effect.editedRules]),
-      isProtective: isProtective || effect.isProtective,
+      mayTightenLimits: mayTightenLimits || effect.mayTightenLimits,
     };
     this.firstSecond = Math.round((now - this.startedAt) / 1000) + thresholds.applySeconds;
     this.after = noCounts();
@@ -213,7 +213,7 @@ export class HostWatch {
     const { before } = this;
     const [cause] = this.causes;
     // A limit or quota that the change has left alone runs out by itself, also just after an edit.
-    if (!this.effect.isProtective && cause !== undefined && this.causes.every(isLimitReached)) return;
+    if (!this.effect.mayTightenLimits && cause !== undefined && this.causes.every(isLimitReached)) return;
     const isOwnRefusal = isProtective && Boolean(cause?.filter) && this.effect.editedBy.has(cause?.pipeline ?? '');
     const { onset, lasted } = courseOf(timeline, shareOf(before));
     const isLate = onset + thresholds.applySeconds > thresholds.onsetSeconds;

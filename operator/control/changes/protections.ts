@@ -22,16 +22,23 @@ import {
 
 type Filter = PipelineContent['filters'][number];
 
-/** `hasWrongBackend` says whether a route is closed only because its backend does not exist. */
-export function isProtective(
+/** A certificate counts as a protection too, but is judged apart, because it cannot make a limit run out. */
+export function changesCertificate({ after }: HostRoutes, { changed }: UnitVersions): boolean {
+  return after.some(({ units }) => units.some((name) => kindOfUnit(name) === 'certificate' && changed.has(name)));
+}
+
+/**
+ * Whether a change removes a route or touches any protection other than a certificate. `hasWrongBackend` says whether
+ * a route is closed only because its backend does not exist.
+ */
+export function changesAccess(
   { before, after }: HostRoutes,
   units: UnitVersions,
   hasWrongBackend: (route: Route) => boolean,
 ): boolean {
   const [old, now] = [Map.groupBy(before, matchOf), Map.groupBy(after, matchOf)];
   if ([...old.keys()].some((match) => !now.has(match))) return true;
-  const isKey = (name: string): boolean =>
-    ['certificate', 'consumers'].includes(kindOfUnit(name)) && units.changed.has(name);
+  const isKey = (name: string): boolean => kindOfUnit(name) === 'consumers' && units.changed.has(name);
   return [...now].some(([match, routes]) =>
     routes.some((route, index) => {
       // A traffic split has several routes with the same match, so they are paired by position.
