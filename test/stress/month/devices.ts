@@ -23,6 +23,12 @@ import { authority as serverAuthority, hosts } from './shop.ts';
 const names = (kind: string, length: number): string[] => Array.from({ length }, (_, n) => `${kind}-${n}`);
 const [machines, sleepers] = [names('machine', 40), names('sleeper', 10)];
 const authority = testAuthority('devices');
+/** The client's error depends on how far the handshake has got, and on whether the broker has read all of its data. */
+const closedHandshake = [
+  'Client network socket disconnected before secure TLS connection was established',
+  'read ECONNRESET',
+  closedBeforeConnack,
+];
 
 export class Devices {
   private readonly namespace: Namespace;
@@ -143,9 +149,8 @@ export class Devices {
     const session = { clientId: name, clean: false, properties: { sessionExpiryInterval: 3600 } };
     const attempt = () => connectClient(this.portOf(proxy), { ...this.credentialsOf(name), ...session });
     // A new revocation list closes the TLS handshakes that are in progress, so a device tries a second time.
-    // The kernel resets such a connection if the broker has not read all of its data.
     return attempt().catch((error: unknown) => {
-      if (![closedBeforeConnack, 'read ECONNRESET'].includes(messageOf(error))) throw error;
+      if (!closedHandshake.includes(messageOf(error))) throw error;
       return attempt();
     });
   }
