@@ -30,12 +30,6 @@ const closedHandshake = [
   closedBeforeConnack,
 ];
 
-interface ConnectedDevices {
-  readonly backend: Subscriber;
-  /** The clients of `machines`, in their order. */
-  readonly connected: readonly Subscriber[];
-}
-
 export class Devices {
   private readonly namespace: Namespace;
   /** The first proxy's port. */
@@ -71,19 +65,15 @@ export class Devices {
     return devices;
   }
 
-  /** Creates the sessions of all devices. The backend and the machines stay connected until `clients` is disposed. */
-  async connectAll(clients: AsyncDisposableStack): Promise<ConnectedDevices> {
+  async run(activities: Activities): Promise<void> {
+    await using clients = new AsyncDisposableStack();
     const backend = clients.use(await this.connect('backend', 0));
+    const send = (name: string, command: string): Promise<unknown> =>
+      backend.client.publishAsync(`commands/${name}`, command, { qos: 1 });
     const connected: Subscriber[] = [];
     for (const [index, name] of machines.entries()) connected.push(clients.use(await this.subscribe(name, index)));
     for (const name of sleepers) await (await this.subscribe(name, 0))[Symbol.asyncDispose]();
-    return { backend, connected };
-  }
-
-  run(activities: Activities, { backend, connected }: ConnectedDevices): Promise<void>[] {
-    const send = (name: string, command: string): Promise<unknown> =>
-      backend.client.publishAsync(`commands/${name}`, command, { qos: 1 });
-    return [
+    await Promise.all([
       activities.repeat('commands to month-long devices', 0.5, async (round) => {
         const index = round % machines.length;
         const [name = '', device] = [machines[index], connected[index]];
@@ -101,7 +91,7 @@ export class Devices {
       }),
       activities.repeat('reissued revocation lists', 13, () => this.publishRevocations()),
       activities.repeat('withdrawn devices that are disconnected in time', 31, (round) => this.enrolAndWithdraw(round)),
-    ];
+    ]);
   }
 
   private async enrolAndWithdraw(round: number): Promise<void> {

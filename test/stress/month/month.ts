@@ -24,7 +24,7 @@ import { watchMemory } from './memory.ts';
 import { alertFigures, logFigures, startMonitoring } from './monitoring.ts';
 import { Namespace } from './namespace.ts';
 import { runPartner, startDns } from './partner.ts';
-import { logInEmployees, runPeople } from './people.ts';
+import { runPeople } from './people.ts';
 import { askPods, Deployment } from './pods.ts';
 import { previewConsumers, runPreviews } from './previews.ts';
 import { type Gateway, startGateway } from './processes.ts';
@@ -119,11 +119,6 @@ async function passMonth(
   proxies: Proxies,
   { shop, limits, devices, teams }: Users,
 ): Promise<Figure[]> {
-  // The clients that last for the whole month arrive before it begins. Otherwise they would all arrive during the first
-  // burst, which already meets a proxy whose code is not yet compiled.
-  await using mqttClients = new AsyncDisposableStack();
-  const connected = await devices.connectAll(mqttClients);
-  const employees = await logInEmployees(shop, proxies);
   const activities = new Activities(dir, minutes);
   setMaxListeners(0, activities.signal);
   const running = [
@@ -131,10 +126,10 @@ async function passMonth(
     runClocks(activities, gateway),
     ...runChanges(activities, shop, proxies),
     ...runClients(activities, proxies),
-    ...runPeople(activities, shop, proxies, employees),
+    ...runPeople(activities, shop, proxies),
     ...runPartner(activities, proxies),
     ...runTeams(activities, teams, proxies),
-    ...devices.run(activities, connected),
+    devices.run(activities),
     ...limits.run(activities),
   ];
   let unfinished = running.length;

@@ -9,22 +9,15 @@ import { hosts, type Shop, tokenSeconds } from './shop.ts';
 
 const monthLongSessions = 6;
 
-/** Logs in the people whose sessions last for the whole month. */
-export function logInEmployees(shop: Shop, proxies: Proxies): Promise<Browser[]> {
-  const users = Array.from({ length: monthLongSessions }, (_, n) => `employee-${n}`);
-  return Promise.all(users.map((user) => Browser.logIn(shop, proxies, user)));
-}
-
-export function runPeople(
-  activities: Activities,
-  shop: Shop,
-  proxies: Proxies,
-  employees: readonly Browser[],
-): Promise<void>[] {
+export function runPeople(activities: Activities, shop: Shop, proxies: Proxies): Promise<void>[] {
   const { login, namespace } = shop;
   const logIn = (user: string): Promise<Browser> => Browser.logIn(shop, proxies, user);
+  const stayLoggedIn = async (user: string): Promise<void> => {
+    const browser = await logIn(user);
+    await activities.repeat('pages of month-long sessions', 5, () => browser.loadPage());
+  };
   return [
-    ...employees.map((browser) => activities.repeat('pages of month-long sessions', 5, () => browser.loadPage())),
+    ...Array.from({ length: monthLongSessions }, (_, n) => stayLoggedIn(`employee-${n}`)),
     activities.repeat('logins with their sessions', 6, async (round) => {
       const browser = await logIn(`visitor-${round}`);
       for (let page = 0; page < 5; page++) await sleep(1000).then(() => browser.loadPage());
