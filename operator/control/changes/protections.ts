@@ -22,7 +22,10 @@ import {
 
 type Filter = PipelineContent['filters'][number];
 
-/** A certificate counts as a protection too, but is judged apart, because it cannot make a limit run out. */
+/**
+ * Whether a certificate of the host has changed. A certificate is a protection, but changesAccess() leaves it out,
+ * because a new certificate cannot make a rate limit or quota run out.
+ */
 export function changesCertificate({ after }: HostRoutes, { changed }: UnitVersions): boolean {
   return after.some(({ units }) => units.some((name) => kindOfUnit(name) === 'certificate' && changed.has(name)));
 }
