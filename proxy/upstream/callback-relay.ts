@@ -46,6 +46,10 @@ export abstract class CallbackRelay implements UpstreamCallbacks {
     return this.callbacks.hasStandby === true;
   }
 
+  sent(): void {
+    this.callbacks.sent?.();
+  }
+
   inform(status: number, headers: HeaderList): void {
     this.callbacks.inform(status, headers);
   }

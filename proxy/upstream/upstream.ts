@@ -58,7 +58,7 @@ export interface UpstreamCallbacks {
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
-  /** Pins the request to one of `readyServers`. Policies and caches support neither this, `sent` nor `released`. */
+  /** Pins the request to one of `readyServers`. Policies and caches support neither this nor `released`. */
   readonly server?: string | undefined;
   /** When the time limit over all attempts ends, on the upstream's clock; 0 or absent = never. */
   readonly dueAt?: number;
@@ -69,7 +69,7 @@ export interface UpstreamCallbacks {
    * trying terminating or silent endpoints, or waiting for a retry.
    */
   readonly hasStandby?: boolean;
-  /** There is a connection, and the request is being written to it. */
+  /** There is a connection, and the request is being written to it. Called for each attempt, but not by a cache. */
   sent?(): void;
   /** The call has ended, including its response body or tunnel. After a failure, this is called before error(). */
   released?(): void;
