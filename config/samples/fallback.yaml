@@ -1,4 +1,4 @@
-# Nobody listens on port 9009, so the proxy fails with the result `serverError`, and the flow jumps. Try:
+# Nobody listens on port 9009, so the proxy fails, and the flow jumps. Try:
 #   curl -i http://127.0.0.1:8080/fragile  # written by the filter `sorry`
 #     server 9009 is down
 #     503
@@ -12,7 +12,7 @@ spec:
       jumpIf:
         # The empty result is success: stop here.
         '': END
-        serverError: sorry
+        unavailable: sorry
     - filter: sorry
   filters:
     - name: proxy

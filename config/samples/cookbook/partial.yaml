@@ -35,13 +35,13 @@ spec:
     - filter: users
       namespace: users
       # Without the jumps, the first failure would end the pipeline.
-      jumpIf: { serverError: orders }
+      jumpIf: { unavailable: orders }
     - filter: orders
       namespace: orders
-      jumpIf: { serverError: profile }
+      jumpIf: { unavailable: profile }
     - filter: profile
       namespace: profile
-      jumpIf: { serverError: build-response }
+      jumpIf: { unavailable: build-response }
     - filter: build-response
   filters:
     - name: copy-request
@@ -87,10 +87,10 @@ spec:
       namespace: orders
     - filter: users
       namespace: users
-      jumpIf: { serverError: orders }
+      jumpIf: { unavailable: orders }
     - filter: orders
       namespace: orders
-      jumpIf: { serverError: build-response }
+      jumpIf: { unavailable: build-response }
     - filter: build-response
   filters:
     - name: copy-request

@@ -22,7 +22,7 @@ metadata:
 spec:
   flow:
     - filter: proxy
-      jumpIf: { serverError: sorry, '': END }
+      jumpIf: { unavailable: sorry, '': END }
     - filter: sorry
   filters:
     - name: proxy

@@ -2,6 +2,7 @@
 // `flow` all filters run once, in the order in which they are defined.
 
 import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { type NodeContent, stepResults } from '#proxy/common/contract/units/flow.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -16,7 +17,11 @@ const end = 'END';
 /** Limits the output for a flow with many errors. More findings appear once these are fixed. */
 const maxFindings = 64;
 
-type Results = readonly string[] | null | undefined;
+export type DeclaredResults = Pick<FilterSchema, 'results' | 'unavailable'>;
+
+type ResultsByFilter = ReadonlyMap<string, DeclaredResults | null>;
+
+type Results = readonly string[] | undefined;
 
 type StepValues = ReadonlyMap<object, NodeContent['values']>;
 
@@ -26,7 +31,7 @@ type StepValues = ReadonlyMap<object, NodeContent['values']>;
  */
 export function compileFlow(
   flow: readonly FlowNode[],
-  results: ReadonlyMap<string, readonly string[] | null>,
+  results: ResultsByFilter,
   { values, ...place }: Place & { readonly values: StepValues },
 ): { readonly flow: FlowContent; readonly diagnostics: readonly Diagnostic[] } {
   if (flow.length === 0) {
@@ -35,21 +40,21 @@ export function compileFlow(
   }
   const check = new FlowCheck(results, place);
   check.nodes(flow, '');
-  return { flow: flow.map((node) => contentOf(node, values)), diagnostics: check.found };
+  return { flow: flow.map((node) => contentOf(node, values, results)), diagnostics: check.found };
 }
 
 /** Fields that older proxies do not know are set only where they are used. */
-function contentOf(node: FlowNode, values: StepValues): NodeContent {
+function contentOf(node: FlowNode, values: StepValues, results: ResultsByFilter): NodeContent {
   const { parallel } = node;
   // `path` has no effect outside a branch.
-  const { path: _, ...own } = plainNode(node, values);
+  const { path: _, ...own } = plainNode(node, values, results);
   if (parallel === undefined) return own;
-  const branches = parallel.branches.map((branch) => branch.map((inner) => plainNode(inner, values)));
+  const branches = parallel.branches.map((branch) => branch.map((inner) => plainNode(inner, values, results)));
   const timeout = durationMs(parallel.timeout);
   return { ...own, parallel: timeout === 0 ? { branches } : { branches, timeout } };
 }
 
-function plainNode(node: BranchNode, ofSteps: StepValues): NodeContent {
+function plainNode(node: BranchNode, ofSteps: StepValues, results: ResultsByFilter): NodeContent {
   const { filter, alias, namespace, jumpIf, path, request, each, accept } = node;
   const values = ofSteps.get(node);
   const reuse = Math.ceil(durationMs(node.reuse ?? '0s'));
@@ -57,7 +62,7 @@ function plainNode(node: BranchNode, ofSteps: StepValues): NodeContent {
     filter,
     alias,
     namespace,
-    jumpIf,
+    jumpIf: expandUnavailable(jumpIf, results.get(filter)?.unavailable),
     ...(path !== undefined && { path }),
     ...(request && { request }),
     ...(node.if !== undefined && { if: node.if }),
@@ -68,13 +73,20 @@ function plainNode(node: BranchNode, ofSteps: StepValues): NodeContent {
   };
 }
 
+/** A result that `jumpIf` names keeps its own target. For other filters, `unavailable` may be an ordinary result. */
+function expandUnavailable(jumpIf: NodeContent['jumpIf'], abbreviated?: readonly string[]): NodeContent['jumpIf'] {
+  const { unavailable: target, ...named } = jumpIf;
+  if (target === undefined || abbreviated === undefined) return jumpIf;
+  return { ...Object.fromEntries(abbreviated.map((result) => [result, target])), ...named };
+}
+
 class FlowCheck {
   readonly found: Diagnostic[] = [];
-  private readonly results: ReadonlyMap<string, readonly string[] | null>;
+  private readonly results: ResultsByFilter;
   private readonly place: Place;
   private readonly hint = hinting();
 
-  constructor(results: ReadonlyMap<string, readonly string[] | null>, place: Place) {
+  constructor(results: ResultsByFilter, place: Place) {
     this.results = results;
     this.place = place;
   }
@@ -117,7 +129,7 @@ class FlowCheck {
   private result(node: FlowNode, result: string, at: string): void {
     const declared = this.resultsOf(node);
     // Unknown filters and filters with errors have their own finding.
-    if (declared === undefined || declared === null || result === '' || declared.includes(result)) return;
+    if (declared === undefined || result === '' || declared.includes(result)) return;
     const known = declared.length === 0 ? 'it has no results' : `possible results: ${declared.join(', ')}`;
     const name = node.parallel === undefined ? node.filter : 'parallel';
     this.add('UnknownResult', `${at}.jumpIf.${result}`, `${name} has no result ${result}; ${known}`);
@@ -125,7 +137,8 @@ class FlowCheck {
 
   private resultsOf({ filter, parallel, request }: FlowNode): Results {
     if (parallel !== undefined) return ['branchFailed'];
-    const ofFilter = filter === end ? [] : this.results.get(filter);
+    const declared = filter === end ? { results: [] } : this.results.get(filter);
+    const ofFilter = declared?.unavailable === undefined ? declared?.results : [...declared.results, 'unavailable'];
     return request === undefined ? ofFilter : ofFilter && [...stepResults, ...ofFilter];
   }
 

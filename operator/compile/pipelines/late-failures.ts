@@ -30,7 +30,8 @@ export function lateFailures(flow: FlowContent, filters: Filters, { object, path
       node.parallel === undefined
         ? [nameOf(node), 'make this node a step with `request`, which responds with the failure, or ']
         : ['a branch', ''];
-    const jumps = results.map((result) => `${result}: NODE`).join(', ');
+    const advised = filter?.schema.unavailable === undefined ? results : ['unavailable'];
+    const jumps = advised.map((result) => `${result}: NODE`).join(', ');
     const message = `if ${subject} fails, the flow ends and the client still gets the response of ${responder}; ${step}add \`jumpIf: { ${jumps} }\`, where NODE builds an error response, or is END if the failure does not matter`;
     found.push(diagnostic('SuspiciousValue', object, `${path}.flow[${index}]`, message));
   }

@@ -18,7 +18,7 @@ import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { withCanonicalPem } from './filter-tls.ts';
 import type { KnownFilter } from './flow-walk.ts';
 import { flowWarnings, type Stage } from './flow-warnings.ts';
-import { compileFlow } from './flow.ts';
+import { compileFlow, type DeclaredResults } from './flow.ts';
 import { compileSteps } from './steps.ts';
 import { type CellKind, type Reader, levels, StepError } from '../engine/graph.ts';
 import { internalErrorFinding, bugHandlers } from '../bugs.ts';
@@ -284,7 +284,7 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
   const filters: PipelineContent['filters'] = [];
   const units: CompiledUnit[] = [];
   const diagnostics: Diagnostic[] = [];
-  const results = new Map<string, readonly string[] | null>();
+  const results = new Map<string, DeclaredResults | null>();
   const sources: [Source, ...Source[]] = input.coSource === undefined ? [source] : [source, input.coSource];
   const pools = spec.filters.map((): readonly PoolUse[] | null => null);
   const known = new Map<string, KnownFilter>();
@@ -303,7 +303,7 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
       return;
     }
     if (entry.spec === null) {
-      results.set(entry.name, filterSchemas.get(entry.kind)?.results ?? null);
+      results.set(entry.name, filterSchemas.get(entry.kind) ?? null);
       return;
     }
     const filter = resolve(read, { ...entry, spec: entry.spec }, input, place);
@@ -316,7 +316,7 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
     known.set(entry.name, filter);
     pools[index] = filter.policies === undefined ? (filter.schema.pools?.(filter.spec) ?? []) : [];
     sources.push(...[filter.via ?? null, filter.from].filter((one) => one !== null));
-    results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema.results);
+    results.set(entry.name, filter.schema.runsModule === true ? null : filter.schema);
     const compiled = compileFilter(read, filter, input, { name: entry.name, place });
     diagnostics.push(...(filter.findings ?? []), ...compiled.diagnostics);
     incomplete ||= compiled.incomplete;

@@ -53,8 +53,10 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly description: string;
   /** Its own fields, without `name` and `kind`. */
   readonly spec: S;
-  /** The only legal `jumpIf` keys besides ``. */
+  /** The only legal keys of a unit's `jumpIf` besides ``. */
   readonly results: readonly R[];
+  /** The results that `unavailable` abbreviates in `jumpIf`. Compile expands the word, so proxies never see it. */
+  readonly unavailable?: readonly NoInfer<R>[];
   /**
    * The results with which the filter responds on purpose. Such a result ends a flow, but it only fails a parallel
    * branch if the response is a refusal.

@@ -133,6 +133,7 @@ export const grpcProxySchema = defineFilterSchema({
   kind: 'GRPCProxy',
   description: 'Sends gRPC calls to a server of a pool.',
   spec,
+  // There is no `unavailable`, because `serverError` includes a server's denials.
   results: ['internalError', 'clientError', 'serverError', 'shortCircuited'],
   role: 'forwarder',
   access: {

@@ -60,6 +60,7 @@ export const proxySchema = defineFilterSchema({
   description: 'Sends the request to a server of a pool and returns its response.',
   spec,
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited'],
+  unavailable: ['internalError', 'serverError', 'failureCode', 'timeout', 'shortCircuited'],
   role: 'forwarder',
   sendsSteps: true,
   guesses: {

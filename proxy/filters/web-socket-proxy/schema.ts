@@ -94,6 +94,7 @@ export const webSocketProxySchema = defineFilterSchema({
   description: 'Carries WebSockets to a server of a pool, and limits their messages and the websites that may connect.',
   spec,
   results: ['internalError', 'clientError', 'serverError', 'timeout'],
+  unavailable: ['internalError', 'serverError', 'timeout'],
   role: 'forwarder',
   access: {
     pools: {
