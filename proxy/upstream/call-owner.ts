@@ -2,7 +2,7 @@ import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Selector } from './balancing/selector.ts';
-import type { Target } from './balancing/target.ts';
+import type { Target } from './connections/target.ts';
 import type { AwaitedCalls } from './health/awaited.ts';
 import type { FailureTally } from './health/failure-tally.ts';
 import type { SilentEndpoints } from './health/silent.ts';

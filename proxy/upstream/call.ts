@@ -1,11 +1,10 @@
 // One send() of an upstream: chooses a target, gets a connection, retries at most once on a fresh connection if a
 // reused connection was dead, and enforces the timeout until the response head. Further attempts are up to the
-// pipeline. All state is in one object, so that a call allocates little. The file is therefore exempt from the limit of
-// lines: splitting the class would make its fields public.
+// pipeline. A call on an idle connection allocates only this object; connector.ts opens new connections.
 //
 //   choose ─▶ idle connection ─▶ exchange ─▶ head ─▶ (body) ─▶ over
 //     │            │ dead, nothing lost        ▲
-//     └─▶ connect ─┴───────────────────────────┘      connect refused ─▶ next address, other target
+//     └─▶ connect ─┴───────────────────────────┘
 
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -22,22 +21,14 @@ import type { AwaitingCall, Withdrawal } from './health/awaited.ts';
 import type { Deadline, DeadlineQueue } from './resilience/deadlines.ts';
 import { AwaitedTrailers, endByError, serverGrpcStatus, idempotent } from './call-end.ts';
 import { type CallOwner, checksUntilStalled } from './call-owner.ts';
-import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
-import { isUnanswered } from './health/silent.ts';
-import type { Target } from './balancing/target.ts';
+import type { OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
+import { type ConnectingCall, Connector } from './connector.ts';
+import type { Target } from './connections/target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
-/** Maximum number of addresses that a call tries to connect to. */
-const maxConnects = 4;
-/** How long a connection, with its TLS handshake, may take over an unproven address family before the other one is tried. */
-const otherFamilyAfterMs = 1000;
-/** A connection attempt that is still unanswered after this time suggests another address, as in RFC 8305 5. */
-const slowConnectMs = 250;
-/** No working server takes this long to connect, even if one packet is lost. */
-const deadConnectMs = 2000;
 const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
-export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectionWaiter, Deadline, AwaitingCall {
+export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectingCall, Deadline, AwaitingCall {
   due = 0;
   previous: Deadline | null = null;
   next: Deadline | null = null;
@@ -46,26 +37,19 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   withdrawal: Withdrawal | null = null;
   endpoint = '';
   uploadedAt: number | null = null;
-  private target: Target;
-  private readonly owner: CallOwner;
-  private readonly request: UpstreamRequest;
-  private readonly callbacks: UpstreamCallbacks;
+  target: Target;
+  address = 0;
+  readonly owner: CallOwner;
+  readonly request: UpstreamRequest;
+  readonly callbacks: UpstreamCallbacks;
   /** Null = no timeout. */
   private readonly deadlines: DeadlineQueue | null;
   private exchange: OriginExchange | null = null;
-  private cancelConnect: (() => void) | null = null;
-  /** Null, and not a number, because V8 would otherwise allocate the field for calls that never connect. */
-  private connectingSince: number | null = null;
+  /** Null while the call has only used an idle connection. */
+  private connector: Connector | null = null;
   private cancelBodyTimer: (() => void) | null = null;
   /** The request's body, or a repeatable wrapper created here so that it can be resent. */
   private body: RepeatableBody | null = null;
-  /** The index of the current address in `target.pools`. */
-  private address = 0;
-  /** A bit for each address of the target that has failed. */
-  private tried = 0;
-  /** Endpoints that could not be connected to. */
-  private refused: Set<string> | null = null;
-  private connects = 0;
   /** The current connection is reused, and no fresh connection has been tried yet. */
   private reused = false;
   /** A new connection was opened although idle ones exist, because their server may be about to close them. */
@@ -133,16 +117,16 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.takeConnection();
   }
 
-  private get needsHttp1(): boolean {
+  get needsHttp1(): boolean {
     return asksUpgrade(this.request) || (this.owner.keepsVersion && this.request.version !== '2');
   }
 
   private takeConnection(): void {
-    const pool = this.poolAt(this.address);
+    const { pool } = this;
     const connection = pool?.take(this.needsHttp1) ?? null;
     if (connection === null) {
       this.spared = (pool?.idleCount ?? 0) > 0;
-      this.connect();
+      this.ensureConnector().connect();
       return;
     }
     this.endpoint = pool?.endpoint ?? '';
@@ -166,43 +150,27 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
 
   // ── the connection ──
 
+  get pool(): Pool | undefined {
+    const pool = this.target.pools[this.address];
+    return pool?.of === undefined ? pool : pool.of(this.callbacks.client ?? null);
+  }
+
+  private ensureConnector(): Connector {
+    return (this.connector ??= new Connector(this));
+  }
+
   connected(connection: OriginConnection): void {
-    this.cancelConnect = null;
     this.reused = false;
-    this.target.connected(this.address);
     this.use(connection);
   }
 
-  connectFailed(error: ProxyError): void {
-    const { target, owner } = this;
-    this.cancelConnect = null;
-    const now = owner.now();
-    target.refused(this.address, now);
-    // The server has not failed if its other address family may still work.
-    const isUnproven = target.isUnproven(this.address);
-    if (!isUnproven) this.countFailure(error);
-    if (isUnanswered(error)) this.markSilent(now);
-    const continues = this.connects < maxConnects && this.switchEndpoint();
-    const triesOtherFamily = continues && this.target === target && this.changesFamily();
-    if (isUnproven && !triesOtherFamily) this.countFailure(error);
-    if (!continues) return this.fail(error);
-    if (!triesOtherFamily) this.noteAttempt(error);
-    this.connect();
+  moveTo(target: Target): void {
+    this.addLoad(-1);
+    this.target = target;
+    this.addLoad(1);
   }
 
-  /** The slow address is not ruled out, so the call can return to it if the other family fails. */
-  private tryOtherFamily(): void {
-    const { target, owner, address } = this;
-    if (!this.connecting || this.connects > 1) return;
-    const other = target.next(this.tried, owner.now(), owner.silent, address);
-    if (other === -1 || target.familyAt(other) === target.familyAt(address)) return;
-    this.cancelConnect?.();
-    this.address = other;
-    this.connect();
-  }
-
-  /** Records the failed server for the stats, log and trace, although another server gets the request. */
-  private noteAttempt(error: ProxyError): void {
+  noteAttempt(error: ProxyError): void {
     this.callbacks.repeated?.({ endpoint: this.endpoint, status: 0, error, wait: 0 });
   }
 
@@ -266,7 +234,8 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   private redelivers(): boolean {
     const { exchange, request } = this;
     if (!this.owner.callsSidecars || !this.canResendBody()) return false;
-    if ((this.refused?.size ?? 0) + 1 >= maxConnects || !this.switchEndpoint()) return false;
+    const connector = this.ensureConnector();
+    if (!connector.hasAttemptsLeft || !connector.switchEndpoint()) return false;
     this.countFailure(undelivered);
     this.discarded++;
     this.exchange = null;
@@ -282,14 +251,14 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     // Healthy servers close idle connections too.
     if (!again) this.countFailure(error);
     // Prefer another endpoint even if the same one may be retried, because its Pod may be gone.
-    if ((again || this.maySwitch(error)) && (this.switchEndpoint() || again)) {
+    if ((again || this.maySwitch(error)) && (this.ensureConnector().switchEndpoint() || again)) {
       if (!again) this.noteAttempt(error);
       this.repeated = true;
       this.mayBeReceived = error.retry !== 'unsent';
       this.exchange = null;
       // The timeout has expired, and the next attempt gets its own.
       if (this.due === 0) this.deadlines?.add(this);
-      this.connect();
+      this.ensureConnector().connect();
     } else {
       this.fail(error);
     }
@@ -335,7 +304,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     }
     const isUnsent = this.connecting && !this.mayBeReceived;
     const error = new ProxyError('UpstreamTimeout', text, { retry: isUnsent ? 'unsent' : 'never' });
-    if (this.reused) this.poolAt(this.address)?.doubt?.(this.owner.now() - ms);
+    if (this.reused) this.pool?.doubt?.(this.owner.now() - ms);
     this.over = true;
     this.stop(error);
     this.leave();
@@ -346,7 +315,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   // ── its endpoint is withdrawn ──
 
   get connecting(): boolean {
-    return this.cancelConnect !== null;
+    return this.connector?.isConnecting === true;
   }
 
   get progress(): number {
@@ -354,8 +323,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   }
 
   abandonConnect(why: string): void {
-    this.cancelConnect?.();
-    this.connectFailed(new ProxyError('ConnectFailed', why, { retry: 'unsent' }));
+    this.connector?.abandon(new ProxyError('ConnectFailed', why, { retry: 'unsent' }));
   }
 
   abandonAnswer(why: string): void {
@@ -378,7 +346,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.owner.selector?.ended(this.endpoint, end);
   }
 
-  private countFailure(error: ProxyError): void {
+  countFailure(error: ProxyError): void {
     const end = endByError(this, this.request, error);
     if (outcomeOf(end) !== 'failed') return;
     this.owner.failures?.failed(this.owner.name, this.endpoint, error);
@@ -395,24 +363,6 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     if (this.headSeen) this.owner.established--;
     this.owner.left();
     this.callbacks.released?.();
-  }
-
-  private poolAt(index: number): Pool | undefined {
-    const pool = this.target.pools[index];
-    return pool?.of === undefined ? pool : pool.of(this.callbacks.client ?? null);
-  }
-
-  private connect(): void {
-    const pool = this.poolAt(this.address);
-    if (pool === undefined) return;
-    this.connects++;
-    this.withdrawal?.end();
-    this.endpoint = pool.endpoint;
-    this.connectingSince = this.owner.now();
-    if (this.owner.silent.some) this.owner.silent.asked(this.endpoint, this.connectingSince);
-    if (this.connects === 1 && this.target.isUnproven(this.address))
-      this.owner.clock.timer(otherFamilyAfterMs, this.tryOtherFamily.bind(this));
-    this.cancelConnect = pool.connect(this, this.needsHttp1);
   }
 
   private use(connection: OriginConnection): void {
@@ -447,7 +397,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     if (this.body !== this.request.body) this.body?.release(cause);
   }
 
-  private fail(error: ProxyError): void {
+  fail(error: ProxyError): void {
     if (this.over) return;
     this.over = true;
     this.stop(error);
@@ -462,9 +412,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     this.exchange?.cancel(cause);
-    if (this.connecting) this.noteAbortedConnect(cause);
-    this.cancelConnect?.();
-    this.cancelConnect = null;
+    this.connector?.stop(cause);
     this.releaseBody(cause);
   }
 
@@ -498,53 +446,6 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
 
   private canResendBody(): boolean {
     return this.request.body === null || this.body?.repeatable !== false;
-  }
-
-  /** Rules out the current endpoint for this call. Returns false if there is no other endpoint. */
-  private switchEndpoint(): boolean {
-    this.tried |= 1 << this.address;
-    (this.refused ??= new Set()).add(this.endpoint);
-    return this.chooseNext(this.refused, this.owner.now());
-  }
-
-  /** Tries the target's next address, then another target. Endpoint updates lag behind Pod termination. */
-  private chooseNext(refused: ReadonlySet<string>, now: number): boolean {
-    const next = this.target.next(this.tried, now, this.owner.silent, this.address);
-    if (next !== -1) {
-      this.address = next;
-      return true;
-    }
-    const other = this.owner.another(this.request, this.callbacks, refused);
-    if (other === null) return false;
-    this.addLoad(-1);
-    this.target = other;
-    this.addLoad(1);
-    this.tried = 0;
-    this.address = other.next(0, now, this.owner.silent);
-    return true;
-  }
-
-  /** A server that listens on only one address family of its name, as is usual for localhost, has not failed. */
-  private changesFamily(): boolean {
-    return this.endpoint.startsWith('[') !== this.target.pools[this.address]?.endpoint.startsWith('[');
-  }
-
-  private markSilent(now: number): void {
-    // Idle connections to this endpoint are probably dead too.
-    this.poolAt(this.address)?.doubt?.(now);
-    this.owner.silent.avoid(this.endpoint, now, this.target.isProxied);
-    this.owner.timedOut(this.endpoint);
-  }
-
-  /** If all timeouts, ours or the clients', are shorter than the connect timeout, only this reveals a silent endpoint. */
-  private noteAbortedConnect(cause: ProxyError): void {
-    const now = this.owner.now();
-    const waited = now - (this.connectingSince ?? now);
-    const isSlow = waited >= slowConnectMs;
-    const isTimeout = cause.code === 'UpstreamTimeout';
-    if (isSlow && isTimeout) this.markSilent(now);
-    else if (isSlow || isTimeout)
-      this.owner.silent.avoid(this.endpoint, now, this.target.isProxied, waited < deadConnectMs);
   }
 
   // ── the timeouts of the response body ──

@@ -1,7 +1,7 @@
 // The dependencies of a thread's upstreams, and the deadline queues that they share.
 
 import { type IsAlive, withdrawalMs, type WithdrawalPolicy } from './health/awaited.ts';
-import type { Locality } from './balancing/endpoint-servers.ts';
+import type { Locality } from './connections/endpoint-servers.ts';
 import type { BodySpace } from './buffering/body-space.ts';
 import { establishedStreamMs } from './call-end.ts';
 import { type ConnectDeps, connectTimeoutMs } from './connections/connect.ts';

@@ -14,7 +14,7 @@ import { connectionRecord } from '#proxy/runtime/worker/connection-record.ts';
 import type { Hosts } from '#proxy/runtime/worker/routes.ts';
 import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
-import { endpointServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import { endpointServers } from '#proxy/upstream/connections/endpoint-servers.ts';
 import type { SilentEndpoints } from '#proxy/upstream/health/silent.ts';
 import { ConnectionCounts } from './connection-counts.ts';
 

@@ -44,7 +44,7 @@ import {
 import { certificateFinder } from './explain-certificate.ts';
 import { considerRoutes, maxLines, refusalTexts } from './explain-routes.ts';
 import { isAcmeChallenge } from '#proxy/runtime/request/request-rules.ts';
-import { configuredServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import { configuredServers } from '#proxy/upstream/connections/endpoint-servers.ts';
 import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
 import { poolShares } from './pool-shares.ts';
 

@@ -7,7 +7,7 @@ import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import type { DescribeFailure } from '#proxy/runtime/request/listener-runtime.ts';
 import type { SharedBodyBuffer } from '#proxy/runtime/threads/body-buffer.ts';
-import type { Locality } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import type { Locality } from '#proxy/upstream/connections/endpoint-servers.ts';
 import type { SidecarUpstreams } from '#proxy/upstream/deps.ts';
 import type { AccessLogStart } from './open-access-log.ts';
 import type { AroundHandler, PortDeps } from './ports.ts';

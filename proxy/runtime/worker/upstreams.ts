@@ -7,7 +7,7 @@ import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/cont
 import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { privateCounters } from '#proxy/common/process/counter-lease.ts';
-import { endpointServers, preferNear } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import { endpointServers, preferNear } from '#proxy/upstream/connections/endpoint-servers.ts';
 import type { ConnectDeps } from '#proxy/upstream/connections/connect.ts';
 import { withSharedTls } from '#proxy/upstream/connections/connection-settings.ts';
 import { AwaitedCalls } from '#proxy/upstream/health/awaited.ts';

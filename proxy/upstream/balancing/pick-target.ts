@@ -3,7 +3,7 @@
 
 import { asksUpgrade } from '#proxy/protocols/http/client-exchange.ts';
 import { Logins, logsIn } from '../connections/logins.ts';
-import type { Target } from './target.ts';
+import type { Target } from '../connections/target.ts';
 import type { ClientLink, UpstreamCallbacks, UpstreamRequest } from '../upstream.ts';
 import type { Balancer } from './balancer.ts';
 import type { UpstreamDeps } from '../deps.ts';

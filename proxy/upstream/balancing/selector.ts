@@ -16,7 +16,7 @@ import { PersistentSessions } from './persistent-sessions.ts';
 import { Outliers, type Ejection } from '../health/outliers.ts';
 import { noSlowStarts, slowStartsAfter } from './slow-start.ts';
 import { StickySessions } from './sticky.ts';
-import type { Target } from './target.ts';
+import type { Target } from '../connections/target.ts';
 import { endpointsOf, without } from './target-lists.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 

@@ -3,7 +3,7 @@
 
 import { memoized } from '#proxy/common/primitives/collections.ts';
 import { idsOf } from './target-lists.ts';
-import type { Target } from './target.ts';
+import type { Target } from '../connections/target.ts';
 
 interface SlowStarts {
   /** By the id of the target. */

@@ -3,7 +3,7 @@
 
 import { getOrInsert, memoized } from '#proxy/common/primitives/collections.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
-import type { Target } from './target.ts';
+import type { Target } from '../connections/target.ts';
 
 interface Named {
   readonly id: string;

@@ -5,7 +5,7 @@
 
 import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { Pool } from './pool.ts';
-import type { Target } from '../balancing/target.ts';
+import type { Target } from './target.ts';
 import type { ClientLink, UpstreamRequest } from '../upstream.ts';
 
 interface Login {

@@ -10,13 +10,13 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { createPool } from './create-pool.ts';
 import { type ConnectDeps, TlsTarget, tlsContext } from './connect.ts';
-import { endpointServers, configuredServers } from '../balancing/endpoint-servers.ts';
+import { endpointServers, configuredServers } from './endpoint-servers.ts';
 import { IdleBudget } from './idle.ts';
 import { queueOf, type UpstreamDeps, type UpstreamQueues } from '../deps.ts';
 import type { Pool } from './pool.ts';
 import { type ClientTargets, withProxyHeader } from './relayed-pool.ts';
 import type { Logins } from './logins.ts';
-import { type DualStack, Target } from '../balancing/target.ts';
+import { type DualStack, Target } from './target.ts';
 import { adviceFor, needsLookup, usesHttpProxy } from './http-proxy.ts';
 
 type Server = UpstreamContent['servers'][number] & { readonly meshId?: string };

@@ -4,7 +4,7 @@
 import type { HealthContent, ProbeContent } from '#proxy/common/contract/units/balancing.ts';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { endpointServers } from '../balancing/endpoint-servers.ts';
+import { endpointServers } from '../connections/endpoint-servers.ts';
 import { runProbe } from './health-probe.ts';
 import type { UpstreamDeps } from '../deps.ts';
 import { endpointOf } from '../connections/pool.ts';

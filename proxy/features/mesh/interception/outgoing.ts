@@ -14,7 +14,7 @@ import type { PendingConnection } from '#proxy/listeners/pending-connection.ts';
 import type { ConnectionHandlers } from '#proxy/listeners/listener-options.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
-import { endpointServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import { endpointServers } from '#proxy/upstream/connections/endpoint-servers.ts';
 import { isLoopback } from './caller-address.ts';
 import type { Destination } from './destinations.ts';
 import { detect, silenceMs } from './detect.ts';

@@ -7,9 +7,8 @@ import { isIP } from 'node:net';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { bracketed } from '#proxy/common/primitives/net/address.ts';
 import type { IpVersion } from '#proxy/common/primitives/net/ip.ts';
-import type { BalancerTarget } from './balancer.ts';
-import { usesHttpProxy } from '../connections/http-proxy.ts';
-import type { Pool } from '../connections/pool.ts';
+import { usesHttpProxy } from './http-proxy.ts';
+import type { Pool } from './pool.ts';
 import type { SilentEndpoints } from '../health/silent.ts';
 
 type Server = UpstreamContent['servers'][number];
@@ -24,7 +23,7 @@ export interface DualStack {
 }
 
 /** Upstreams share targets, so a target holds nothing that belongs to one route. */
-export class Target implements BalancerTarget {
+export class Target {
   readonly weight: number;
   readonly pathPrefix: string;
   private readonly keepsHost: boolean;
