@@ -14,10 +14,13 @@ import { filterEntrySchema } from '#operator/resources/pipeline/pipeline.ts';
 export type Structural = { [key: string]: unknown };
 
 /**
- * The CRD of Filter has `pools[].servers`, but not `pools[].servers[].url`. Kinds for MQTT packets, and those that
+ * The CRD of Filter has `mirrorPool.service`, but not `mirrorPool.service.name`. Kinds for MQTT packets, and those that
  * came after 0.3, get one level. See `maxFields` in crd.ts.
  */
 const filterLevels = 2;
+
+/** Filters only accept these fields for compatibility with Easegress, so the CRD spends no room on them. */
+const fieldsWithoutEffect = new Set(['borrowTimeout', 'initConnsPerHost', 'supportCORSRequest']);
 
 const keep = 'x-kubernetes-preserve-unknown-fields';
 const kept = new Set([
@@ -178,7 +181,8 @@ function filterFields(path: string): Record<string, Structural> {
       );
     })
     .reduce((a, b) => merge(a, b));
-  return shallow(merged, filterLevels, protecting(kinds))['properties'] as Record<string, Structural>;
+  const fields = shallow(merged, filterLevels, protecting(kinds))['properties'] as Record<string, Structural>;
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !fieldsWithoutEffect.has(name)));
 }
 
 /**
@@ -224,9 +228,10 @@ function shallow(
   levels: number,
   protecting: ReadonlySet<string>,
 ): Structural {
-  for (const key of ['items', 'additionalProperties']) {
-    if (node[key] !== undefined) node[key] = shallow(node[key] as Structural, levels, protecting);
-  }
+  const { items, additionalProperties: values } = node;
+  // Server-side apply treats these lists as single values, so it needs no fields of their entries.
+  if (items !== undefined) node['items'] = shallow(items as Structural, 0, protecting);
+  if (values !== undefined) node['additionalProperties'] = shallow(values as Structural, levels, protecting);
   const fields = Object.entries(properties as Record<string, Structural>)
     .map(([name, field]) => [name, shallow(field, levels - 1, protecting)] as const)
     .filter(([name, field]) => levels > 0 || protecting.has(name) || hasMembers(field));

@@ -163,6 +163,7 @@ describe('the admission webhook, called by an API server', () => {
 
   it.each<[string, object, string]>([
     ['a wrong type', { kind: 'CORSAdaptor', allowedOrigins: 5 }, 'allowedOrigins'],
+    ['a wrong type in a list', { kind: 'Mock', rules: [{ match: {}, code: 'ok' }] }, 'rules[0].code'],
     ['a number out of range', { kind: 'Fallback', mockCode: 9999 }, 'mockCode'],
     ['an unknown value', { kind: 'RequestAdaptor', compress: 'zip' }, 'compress'],
     ['exclusive fields', { kind: 'Validator', basicAuth: { users: 'a:b', etcdPrefix: 'c' } }, 'basicAuth.etcdPrefix'],

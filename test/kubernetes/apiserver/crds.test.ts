@@ -155,6 +155,27 @@ describe('an object', () => {
     expect((await namespace.get('Filter', 'f'))['spec']).toEqual(mock({ a: { exact: '2' } }));
   });
 
+  it('has one owner for the pools of a Filter, although the CRD does not list their fields', async () => {
+    using namespace = await TestNamespace.create();
+    const pool = { service: { name: 'app', port: 80 } };
+    const { apiVersion, kind } = await namespace.put('Filter', 'f', {
+      kind: 'Proxy',
+      pools: [{ ...pool, timeout: '5s' }],
+    });
+    const applyAsOther = (spec: Json) =>
+      namespace.client.request({
+        method: 'PATCH',
+        path: namespace.path('Filter', 'f'),
+        query: { fieldManager: 'other' },
+        contentType: 'application/apply-patch+yaml',
+        body: { apiVersion, kind, metadata: { name: 'f' }, spec },
+      });
+    await expect(applyAsOther({ pools: [{ idleTimeout: '9s' }] })).rejects.toThrow('conflict with "test": .spec.pools');
+    await applyAsOther({ maxIdleConns: 7 });
+    const { spec } = await namespace.put('Filter', 'f', { kind: 'Proxy', pools: [pool] });
+    expect(spec).toEqual({ kind: 'Proxy', pools: [pool], maxIdleConns: 7 });
+  });
+
   it('is listed with listener, host, whether it runs, and age', async () => {
     using namespace = await TestNamespace.create();
     await namespace.put('HTTPServer', 'web', { port: 443, rules: [{ host: 'a.test' }, { host: 'b.test' }] });

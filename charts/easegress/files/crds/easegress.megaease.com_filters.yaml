@@ -217,9 +217,6 @@ spec:
                   type: string
                   description: '`gateway`, the default, stops requests that are not allowed. `browser` passes them on without CORS headers, lists all allowed methods and headers in preflight responses, and replaces the CORS headers of servers.'
                   maxLength: 1024
-                supportCORSRequest:
-                  type: boolean
-                  description: 'Accepted for compatibility with Easegress 2.0. It has no effect: all cross-origin requests are handled.'
                 module:
                   description: Path of a TypeScript or JavaScript file, relative to the manifest, or `valueFrom` with a ConfigMap. Its default export is the filter.
                   x-kubernetes-preserve-unknown-fields: true
@@ -503,36 +500,6 @@ spec:
                     description: Depends on the filter kind.
                     x-kubernetes-preserve-unknown-fields: true
                     properties:
-                      servers:
-                        maxItems: 1000
-                        type: array
-                        items:
-                          type: object
-                          description: A server.
-                          x-kubernetes-preserve-unknown-fields: true
-                        description: Depends on the filter kind.
-                        x-kubernetes-list-type: atomic
-                      service:
-                        type: object
-                        description: Kubernetes Service whose endpoints are the servers.
-                        x-kubernetes-preserve-unknown-fields: true
-                      serviceRegistry:
-                        type: string
-                        maxLength: 1024
-                        description: Name of a ServiceRegistry, or `namespace/name`. Its instances replace `servers` while there are any.
-                      serviceName:
-                        type: string
-                        maxLength: 1024
-                        description: Name of the service in the registry.
-                      serverTags:
-                        maxItems: 64
-                        type: array
-                        items:
-                          type: string
-                          maxLength: 256
-                          description: A tag.
-                        description: Uses only registry instances that have one of these tags.
-                        x-kubernetes-list-type: atomic
                       loadBalance:
                         type: object
                         description: Load balancing between the servers.
@@ -560,14 +527,6 @@ spec:
                               type: object
                               description: Condition on a string.
                               x-kubernetes-preserve-unknown-fields: true
-                      circuitBreakerPolicy:
-                        type: string
-                        maxLength: 1024
-                        description: Name of a `CircuitBreaker` policy of the pipeline.
-                      rateLimiterPolicy:
-                        type: string
-                        maxLength: 1024
-                        description: Name of a `RateLimiter` policy of the pipeline.
                       healthCheck:
                         type: object
                         description: Active health checks.
@@ -604,129 +563,12 @@ spec:
                                 additionalProperties:
                                   description: Value.
                                   x-kubernetes-preserve-unknown-fields: true
-                      registries:
-                        maxItems: 8
-                        type: array
-                        items:
-                          type: object
-                          x-kubernetes-preserve-unknown-fields: true
-                        description: Further registries whose instances are servers of the pool.
-                        x-kubernetes-list-type: atomic
-                      outlierDetection:
-                        type: object
-                        description: Takes servers out of the pool for a while when their requests fail.
-                        x-kubernetes-preserve-unknown-fields: true
-                      maxConcurrentRequests:
-                        type: integer
-                        description: Maximum requests in progress at this pool, per proxy. Further ones get 503.
-                        format: int32
-                      connectTimeout:
-                        type: string
-                        maxLength: 64
-                        description: Timeout for connecting to a server, including TLS. 0 or absent means 10s.
-                      idleTimeout:
-                        type: string
-                        maxLength: 64
-                        description: 'Idle timeout of a response body, gRPC stream or tunnel. 0 disables it. Default: `--upstream-idle` for bodies, `--tunnel-idle` for tunnels.'
-                      serviceScheme:
-                        type: string
-                        description: 'Whether the endpoints of `service` and instances of registries use TLS. Default: as the Service or the registry says.'
-                        maxLength: 1024
-                      tlsVerify:
-                        type: boolean
-                        description: 'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.'
-                      useEnvProxy:
-                        type: boolean
-                        description: 'Connects to `servers` through the HTTP proxy in `HTTPS_PROXY` or `HTTP_PROXY`, if the gateway has `--use-env-proxy`. Services are always reached directly. Default: false.'
-                      spanName:
-                        type: string
-                        maxLength: 1024
-                        description: 'Name of the spans of attempts at this pool. Default: the method and the name of the pool.'
-                      protocol:
-                        type: string
-                        description: 'Protocol to the servers. `http2` uses ALPN over TLS, and prior knowledge without TLS. `auto` uses HTTP/2 if a server offers it over TLS, else HTTP/1.1. Default: as the server URL or the `appProtocol` of the Service says, else HTTP/1.1. WebSockets and other upgrades use HTTP/1.1 with `auto` and are refused with `http2`.'
-                        maxLength: 1024
-                      timeout:
-                        type: string
-                        maxLength: 64
-                        description: Timeout until the response starts; it restarts while the request is still being sent. 0 or absent disables it.
-                      failureCodes:
-                        maxItems: 500
-                        type: array
-                        items:
-                          type: integer
-                          description: A status code.
-                          format: int32
-                        description: Status codes that count as failures, with result `failureCode`. Empty means 500 and above.
-                        x-kubernetes-list-type: atomic
-                      serverMaxBodySize:
-                        type: integer
-                        description: Maximum response body size in bytes. 0 or absent uses the limit of the filter; a negative value disables the limit.
-                        format: int64
-                      bufferRequests:
-                        type: boolean
-                        description: 'Receives the whole body of a request before a server is called, and sends it with `Content-Length`. gRPC calls and upgrades still stream. Default: false.'
-                      proxyProtocol:
-                        type: string
-                        description: Starts every connection with a PROXY protocol header of this version, which carries the client address. Clients then do not share connections.
-                        maxLength: 1024
-                      setUpstreamHost:
-                        type: boolean
-                        description: Sends the host of the server URL instead of the client's `Host`.
-                      retryPolicy:
-                        type: string
-                        maxLength: 1024
-                        description: Name of a `Retry` policy of the pipeline.
-                      timeLimiterPolicy:
-                        type: string
-                        maxLength: 1024
-                        description: Name of a `TimeLimiter` policy of the pipeline.
-                      memoryCache:
-                        type: object
-                        description: Caches responses in memory, as a shared HTTP cache (RFC 9111).
-                        x-kubernetes-preserve-unknown-fields: true
-                      compression:
-                        type: object
-                        description: Compresses responses of this pool. It overrides `compression` of the filter.
-                        x-kubernetes-preserve-unknown-fields: true
-                      name:
-                        type: string
-                        maxLength: 253
-                        description: What the module calls the upstream or cluster.
-                      clientMaxMsgSize:
-                        type: integer
-                        description: Maximum size in bytes of a message from the client. -1 disables the limit.
-                        format: int32
-                      serverMaxMsgSize:
-                        type: integer
-                        description: Maximum size in bytes of a message from the server. -1 disables the limit.
-                        format: int32
-                      originPatterns:
-                        maxItems: 64
-                        type: array
-                        items:
-                          type: string
-                          maxLength: 1024
-                          description: A glob pattern.
-                        description: Hosts of websites whose pages may connect, besides the requested host itself. With `://` a pattern includes the scheme.
-                        x-kubernetes-list-type: atomic
-                      insecureSkipVerify:
-                        type: boolean
-                        description: Lets pages of all websites connect. Certificates are not affected.
                   description: Depends on the filter kind.
                   x-kubernetes-list-type: atomic
-                borrowTimeout:
-                  type: string
-                  maxLength: 64
-                  description: 'Has no effect: calls share connections and do not wait for one.'
                 connectTimeout:
                   type: string
                   maxLength: 64
                   description: Default for `connectTimeout` of the pools.
-                initConnsPerHost:
-                  type: integer
-                  description: 'Has no effect: connections are opened when they are needed.'
-                  format: int32
                 maxIdleConnsPerHost:
                   type: integer
                   description: Depends on the filter kind.
@@ -748,15 +590,6 @@ spec:
                   items:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    properties:
-                      etcdKey:
-                        type: string
-                        maxLength: 1024
-                        description: Field of the entry.
-                      headerKey:
-                        type: string
-                        maxLength: 1024
-                        description: Request header that gets its value.
                   description: Headers to set. They replace headers of the same name.
                   x-kubernetes-list-type: atomic
                 headerMap:
@@ -765,15 +598,6 @@ spec:
                   items:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    properties:
-                      header:
-                        type: string
-                        maxLength: 1024
-                        description: Name of the request header, case-insensitive.
-                      json:
-                        type: string
-                        maxLength: 1024
-                        description: Name of the top-level property in the body.
                   description: Headers to copy. If several have the same property, the last one that is present in the request wins.
                   x-kubernetes-list-type: atomic
                 parts:
@@ -957,10 +781,6 @@ spec:
                               type: object
                               description: Condition on a string.
                               x-kubernetes-preserve-unknown-fields: true
-                      code:
-                        type: integer
-                        description: Status code of the response.
-                        format: int32
                       headers:
                         type: object
                         description: Headers of the response.
@@ -969,13 +789,6 @@ spec:
                           type: string
                           maxLength: 8192
                           description: Header value.
-                      body:
-                        description: Body of the response.
-                        x-kubernetes-preserve-unknown-fields: true
-                      delay:
-                        type: string
-                        maxLength: 64
-                        description: Delay before the response.
                   description: Rules, tried in order; the first match answers.
                   x-kubernetes-list-type: atomic
                 salt:
@@ -1314,38 +1127,6 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                     properties:
-                      name:
-                        type: string
-                        maxLength: 256
-                        description: Name of the policy, for `policyRef`.
-                      timeoutDuration:
-                        type: string
-                        maxLength: 64
-                        description: How long a request may wait for a later period before it is rejected.
-                      limitRefreshPeriod:
-                        type: string
-                        maxLength: 64
-                        description: Length of a period.
-                      limitForPeriod:
-                        type: integer
-                        description: Number of requests allowed per period.
-                        format: int32
-                      burst:
-                        type: integer
-                        description: 'Makes the limit a leaky bucket: requests are allowed at an even pace, and this many may come early.'
-                        format: int32
-                      scope:
-                        type: string
-                        description: '`fleet` applies the rate to all proxies together; requests never wait then. Default: `proxy`, each proxy allows the full rate.'
-                        maxLength: 1024
-                      maxConcurrent:
-                        type: integer
-                        description: Also limits the requests in progress on each proxy, until their response or tunnel ends.
-                        format: int32
-                      group:
-                        type: string
-                        maxLength: 512
-                        description: Policies with the same group and the same limits share their counters, in all pipelines of the namespace.
                       limitBy:
                         type: object
                         description: Gives each client its own limit. Requests without the header, cookie or claim are counted by client address.
@@ -1370,23 +1151,6 @@ spec:
                   items:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    properties:
-                      methods:
-                        maxItems: 9
-                        type: array
-                        items:
-                          type: string
-                          maxLength: 1024
-                        description: Methods to match; empty matches any.
-                        x-kubernetes-list-type: atomic
-                      url:
-                        type: object
-                        description: Condition on the request path.
-                        x-kubernetes-preserve-unknown-fields: true
-                      policyRef:
-                        type: string
-                        maxLength: 256
-                        description: 'Policy for this entry. Default: `defaultPolicyRef`.'
                   description: Requests to limit. The first matching entry applies; each entry has its own counter. Requests that match no entry are not limited.
                   x-kubernetes-list-type: atomic
                 exemptIPs:
@@ -1606,12 +1370,6 @@ spec:
                               x-kubernetes-preserve-unknown-fields: true
                         description: Actions, in order.
                         x-kubernetes-list-type: atomic
-                      onResponse:
-                        type: boolean
-                        description: Tests the conditions when the response is known. Only for changes of response headers.
-                      reroute:
-                        type: boolean
-                        description: After the actions, hands the request to the route of its current path, with result `rerouted`.
                   description: Steps, in order.
                   x-kubernetes-list-type: atomic
                 replacements:
@@ -1621,15 +1379,6 @@ spec:
                     type: object
                     description: A replacement.
                     x-kubernetes-preserve-unknown-fields: true
-                    properties:
-                      text:
-                        type: string
-                        maxLength: 4096
-                        description: Text to find, in any case of ASCII letters. It may have variables.
-                      with:
-                        type: string
-                        maxLength: 16384
-                        description: Text to write instead. It may have variables.
                   description: If several texts start at the same place, the first one wins.
                   x-kubernetes-list-type: atomic
                 once:
