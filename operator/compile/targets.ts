@@ -8,6 +8,7 @@ import type { Hook, InputKind, Reader } from './engine/graph.ts';
 import type { Group } from './engine/group.ts';
 import { fleetInput } from './listeners/fleet.ts';
 import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
+import { classNamespaceOf } from '#operator/resources/pipeline/global-filter.ts';
 
 /** The result of looking up a target. If the target was not found, `missing` has the message for the user. */
 export interface TargetState {
@@ -64,7 +65,7 @@ export function mayTarget(read: Reader, key: string, namespace: string): boolean
 /** The namespace that may target an IngressClass. In a folder without tenants, every namespace may. */
 function classOwner(read: Reader, asking: string): string {
   const hasTenants = read.get(fleetInput, '') !== null || read.get(tenancyInput, '') === 'strict';
-  return read.get(operatorNamespace, '') || (hasTenants ? 'easegress-system' : asking);
+  return read.get(operatorNamespace, '') || (hasTenants ? classNamespaceOf() : asking);
 }
 
 export interface TargetVerdict {

@@ -23,6 +23,7 @@ import { readBounded } from './validation/regexp-bounds.ts';
 import { secretKind } from './builtin/secret.ts';
 import { serviceKind } from './builtin/service.ts';
 import { pemFileUses, readWithPemFiles } from './http-server/pem-files.ts';
+import { partsAt } from './parts.ts';
 
 export const ownGroup = 'easegress.megaease.com';
 
@@ -42,6 +43,13 @@ const ownKinds: readonly ResourceKind[] = [
     references: (object) => [...certificateReferences(object), ...configMapsIn(object.spec, object.namespace)],
     sources: (spec) => [...pemFileUses(spec), ...sourcesIn(httpServerKind.schema, spec)],
     namedObjects: namedByServer,
+    parts: ({ spec }) =>
+      partsAt(
+        spec,
+        'ipFilter.*',
+        ...['host', 'hostRegexp', 'hosts', 'ipFilter.*'].map((field) => `rules.${field}`),
+        ...['path', 'pathPrefix', 'pathRegexp', 'ipFilter.*'].map((field) => `rules.paths.${field}`),
+      ),
     explain: {
       hosts: (spec) =>
         entries(spec['rules']).flatMap((rule) => [rule['host'], ...entries(rule['hosts']).map(({ value }) => value)]),
@@ -66,6 +74,16 @@ function withFilters(kind: ResourceKind, read: (spec: Mapping, at: FieldPath) =>
     read: ({ spec }) => readBounded(spec, () => read(spec, ['spec'])),
     references: ({ spec, namespace }) => configMapsIn(spec, namespace),
     sources: (spec) => filterSources(kind.kind, spec),
+    parts: ({ spec }) =>
+      partsAt(
+        [spec, spec['beforePipeline'], spec['afterPipeline']],
+        'kind',
+        'targetRefs',
+        'filters.name',
+        'filters.kind',
+        'flow.filter',
+        'flow.*',
+      ),
   };
 }
 

@@ -19,6 +19,7 @@ import type { ObjectSource } from '#operator/control/sources/object-event.ts';
 import { withCompiledPolicies } from '#operator/control/sources/rego/compiled-policies.ts';
 import type { OperatorDeps } from './deps.ts';
 import { withDefaultCertificate } from './open-default-certificate.ts';
+import { classNamespaceOf } from '#operator/resources/pipeline/global-filter.ts';
 
 /** The users' objects, with their policies compiled and with the default certificate if the fleet needs one. */
 export async function openSource(
@@ -28,7 +29,8 @@ export async function openSource(
 ): Promise<ObjectSource> {
   const { client, cluster } = deps;
   if (client === null || cluster === null) return folderSource(settings.files, containingBugs(compiling));
-  const objects = withCompiledPolicies(cluster, 'affected objects');
+  const classNamespace = classNamespaceOf(settings.podNamespace);
+  const objects = withCompiledPolicies(cluster, { kinds: compiling.kinds, classNamespace, clock: systemClock });
   const needsCertificate = compiling.portMode === 'fleet' && compiling.fleet.selfMade;
   return needsCertificate ? withDefaultCertificate(objects, settings, { ...deps, client }) : objects;
 }

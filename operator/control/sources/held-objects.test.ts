@@ -26,23 +26,29 @@ async function source() {
     listedVersion: () => api.version,
     unread: () => 'unread',
     onChange: (name, value) => void events.push(`${name.split('/')[2]} ${value}`),
-    settled: (name) => held.settled(name),
+    settled(name) {
+      held.settled(name);
+      held.release();
+    },
     failed() {},
     clock,
     random: () => 0,
     reach: createReach(clock),
   });
-  const held = new HeldObjects({
+  const held: HeldObjects = new HeldObjects({
     referenced,
     kinds,
     clock,
     emit: ({ name, spec, unreadInputs }) =>
       void events.push(`${name} ${String(spec['server'])}${unreadInputs === undefined ? '' : ' without key'}`),
-    flush() {},
+    emitDeletion: (name) => void events.push(`${name.split('/')[2]} deleted`),
+    classNamespace: 'system',
+    flush: () => held.release(),
     onWait: (name) => void events.push(held.waits.has(name) ? 'waits' : 'waits no more'),
   });
   /** Lets time pass, and returns the events since the last call. */
   const after = async (ms: number): Promise<string[]> => {
+    held.release();
     await new Promise(setImmediate);
     for (const end = clock.now() + ms; clock.now() < end; await new Promise(setImmediate)) clock.advance(500);
     return events.splice(0);
@@ -58,7 +64,7 @@ async function source() {
   };
   put(pipeline('old'));
   expect(await after(0)).toEqual(['key 1', 'app old']);
-  return { held, put, changeKey, recover, after };
+  return { held, referenced, put, changeKey, recover, after };
 }
 
 describe('while a changed Secret cannot be read', () => {
@@ -140,7 +146,7 @@ describe('while a changed Secret cannot be read', () => {
     expect(await after(0)).toEqual(['app old', 'unrelated new', 'second new', 'app old']);
     put(pipeline('new'));
     held.remove(keyOf(pipeline('new')));
-    expect({ events: await after(60_000), held: held.size }).toEqual({ events: ['key null'], held: 0 });
+    expect({ events: await after(60_000), held: held.size }).toEqual({ events: ['key null', 'app deleted'], held: 0 });
   });
 });
 
@@ -149,4 +155,43 @@ it('reports no wait for a release that changes a Secret and its object while the
   changeKey('answers');
   put(pipeline('new'));
   expect(await after(60_000)).toEqual(['key 2', 'app new']);
+});
+
+describe('the deletion of an object whose replacement waits', () => {
+  async function renaming() {
+    const world = await source();
+    world.put(pipeline('old'), [key, other]);
+    await world.after(0);
+    world.changeKey('hangs');
+    world.put(pipeline('new', 'renamed'));
+    expect(await world.after(20_000)).toEqual(['waits']);
+    world.held.remove('Pipeline/default/app');
+    expect(await world.after(5000)).toEqual([]);
+    return world;
+  }
+
+  it('applies with the replacement, and keeps its Secrets until then', async () => {
+    const { recover, after } = await renaming();
+    recover();
+    expect(await after(0)).toEqual(['key 2', 'waits no more', 'renamed new', 'other null', 'app deleted']);
+  });
+
+  it('applies when the replacement has waited for 30 s', async () => {
+    const { after } = await renaming();
+    expect(await after(5500)).toEqual(['waits no more', 'renamed new without key', 'other null', 'app deleted']);
+  });
+
+  it('is cancelled if the object is created again', async () => {
+    const { put, recover, after } = await renaming();
+    put({ ...pipeline('again'), createdAt: '2030-01-01T00:00:00Z' });
+    expect(await after(0)).toEqual([]);
+    recover();
+    expect(await after(60_000)).toEqual(['key 2', 'other null', 'app again', 'waits no more', 'renamed new']);
+  });
+
+  it('does not delay the deletion of its Secret', async () => {
+    const { referenced, after } = await renaming();
+    referenced.changed(other, null);
+    expect(await after(0)).toEqual(['other null']);
+  });
 });

@@ -1,13 +1,13 @@
 // Holds back new and edited objects while the content of a Secret or ConfigMap that they refer to is not known. Content
 // that is kept through failing reads only fits the objects that it was served with: one release may change a key, and
-// the server that gets it. Meanwhile the previous version of an edited object keeps serving. Deletions never wait.
+// the server that gets it. Meanwhile the previous version of an edited object keeps serving.
+// Removals stay behind the held objects that may replace them (change-order.ts).
 
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import type { Clock } from '#proxy/common/process/clock.ts';
 import type { ReferencedObjects } from '#operator/kubernetes/watch/referenced-objects.ts';
-import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectWait } from './object-event.ts';
+import { ChangeOrder, type OrderOptions } from './change-order.ts';
 
 /**
  * After this wait, the object is served, and its outdated Secrets count as unread for it, which closes its routes. A new
@@ -17,12 +17,11 @@ export const maxHoldMs = 30_000;
 /** Most waits end within milliseconds, and must not cause a write of the status. */
 const reportAfterMs = 1000;
 
-interface HeldOptions {
+interface HeldOptions extends OrderOptions {
   readonly referenced: Pick<ReferencedObjects<unknown>, 'refer' | 'owners' | 'isSettled' | 'isOutdated'>;
-  readonly kinds: Kinds;
-  readonly clock: Clock;
   readonly emit: (object: RawObject) => void;
-  /** Called after a timer has emitted an object. */
+  readonly emitDeletion: (key: string) => void;
+  /** Called after a timer has ended a wait. It must call release(). */
   readonly flush: () => void;
   /** Called when the entry of `waits` with this key has changed. */
   readonly onWait: (key: string) => void;
@@ -32,6 +31,8 @@ interface Version {
   readonly object: RawObject;
   /** The keys of its Secrets and ConfigMaps. */
   readonly references: readonly string[];
+  /** The version only serves until its deletion applies. */
+  readonly isDeleted?: true;
 }
 
 interface Hold {
@@ -44,16 +45,18 @@ export class HeldObjects implements Disposable {
   /** The waits that the status reports, by object key. */
   readonly waits = new Map<string, ObjectWait>();
   private readonly options: HeldOptions;
+  private readonly order: ChangeOrder;
   private readonly holds = new Map<string, Hold>();
   /** The last emitted version of each object that has references or uses a Filter. */
   private readonly served = new Map<string, Version>();
 
   constructor(options: HeldOptions) {
     this.options = options;
+    this.order = new ChangeOrder(options, options.flush);
   }
 
   get size(): number {
-    return this.holds.size;
+    return this.order.size;
   }
 
   hasAnyIn(namespace: string): boolean {
@@ -70,8 +73,18 @@ export class HeldObjects implements Disposable {
 
   remove(key: string): void {
     this.endHold(key);
-    this.served.delete(key);
-    this.options.referenced.refer(key, []);
+    const served = this.served.get(key);
+    if (served !== undefined) this.served.set(key, { ...served, isDeleted: true });
+    this.order.submit(key, null, () => {
+      this.served.delete(key);
+      this.options.referenced.refer(key, []);
+      this.options.emitDeletion(key);
+    });
+  }
+
+  /** Ends a batch of calls, and emits the removals that need not wait. */
+  release(): void {
+    this.order.release();
   }
 
   /** Called when a Secret or ConfigMap was reported as read, absent or unread. */
@@ -79,17 +92,18 @@ export class HeldObjects implements Disposable {
     for (const key of this.options.referenced.owners(reference)) {
       const served = this.served.get(key);
       const version = this.holds.get(key)?.version ?? (served?.object.unreadInputs && served);
-      if (version !== undefined) this.decide(key, version);
+      if (version !== undefined && !version.isDeleted) this.decide(key, version);
     }
   }
 
   [Symbol.dispose](): void {
+    this.order[Symbol.dispose]();
     for (const { cancelTimers } of this.holds.values()) for (const cancel of cancelTimers) cancel();
   }
 
   /** Serves this version of the object, or holds it until the content of its references is known. */
   private decide(key: string, version: Version): void {
-    const { referenced, clock } = this.options;
+    const { referenced } = this.options;
     const outdated = (keys: readonly string[] = []): string[] => keys.filter((each) => referenced.isOutdated(each));
     const served = this.served.get(key);
     if (served !== undefined && !this.isEdit(served.object, version.object))
@@ -101,13 +115,22 @@ export class HeldObjects implements Disposable {
     // The served version needs its references until it is replaced.
     referenced.refer(key, [...new Set([...version.references, ...ofFilters, ...(served?.references ?? [])])]);
     const [own, shared] = [outdated(version.references), outdated(ofFilters)];
-    const heldMs = clock.now() - (this.holds.get(key)?.since ?? clock.now());
     // A Filter's Secret cannot be unread for only one user of that Filter, so the wait for it lasts until it is settled.
-    if (referenced.isSettled(key) && shared.length === 0 && (own.length === 0 || heldMs >= maxHoldMs))
+    if (referenced.isSettled(key) && shared.length === 0 && (own.length === 0 || this.heldMs(key) >= maxHoldMs))
       return this.serve(key, version, own);
+    this.order.submit(key, version.object, null);
     this.hold(key, version);
-    if (heldMs < reportAfterMs || own.length + shared.length === 0) return;
-    this.waits.set(key, { object: version.object, inputs: [...own, ...shared] });
+    if (own.length + shared.length > 0) this.report(key, { object: version.object, inputs: [...own, ...shared] });
+  }
+
+  private heldMs(key: string): number {
+    const now = this.options.clock.now();
+    return now - (this.holds.get(key)?.since ?? now);
+  }
+
+  private report(key: string, wait: ObjectWait): void {
+    if (this.heldMs(key) < reportAfterMs) return;
+    this.waits.set(key, wait);
     this.options.onWait(key);
   }
 
@@ -125,7 +148,14 @@ export class HeldObjects implements Disposable {
     this.holds.set(key, hold);
   }
 
-  private serve(key: string, { object: offered, references }: Version, unreadInputs: readonly string[]): void {
+  /** Emits a version whose inputs are known, unless it is a removal that must stay behind other changes. */
+  private serve(key: string, version: Version, unreadInputs: readonly string[]): void {
+    if (this.order.submit(key, version.object, () => this.emit(key, version, unreadInputs))) return;
+    this.hold(key, version);
+    this.report(key, { object: version.object, inputs: [] });
+  }
+
+  private emit(key: string, { object: offered, references }: Version, unreadInputs: readonly string[]): void {
     const { unreadInputs: former, ...plain } = offered;
     const object = unreadInputs.length > 0 ? { ...plain, unreadInputs } : former === undefined ? offered : plain;
     if (references.length + this.filtersOf(object).length === 0) this.served.delete(key);

@@ -30,6 +30,7 @@ import { HeldObjects } from './held-objects.ts';
 import type { ObjectEvent, ObjectSource, ObjectWait } from './object-event.ts';
 import { UnreadPolicyLists } from './unread-policies.ts';
 import { lineOf, type RequiredFailure, requiredFailures } from './watch-trouble.ts';
+import { classNamespaceOf } from '#operator/resources/pipeline/global-filter.ts';
 
 export interface KubernetesOptions extends ApiDeps {
   /** Decides which kinds, namespaces and referenced objects are read. */
@@ -147,8 +148,10 @@ class ClusterSource implements KubernetesSource {
     this.held = new HeldObjects({
       referenced: this.referenced,
       kinds: options.reading.kinds,
+      classNamespace: classNamespaceOf(ownNamespace),
       clock,
       emit: (object) => this.outbox.push({ type: 'upsert', object }),
+      emitDeletion: (key) => this.outbox.push({ type: 'delete', key: parseKey(key) }),
       flush: () => this.flush(),
       onWait: (key) => this.onWait?.(key),
     });
@@ -339,7 +342,6 @@ class ClusterSource implements KubernetesSource {
     const key = keyOf(object);
     this.observations.delete(key);
     this.held.remove(key);
-    this.outbox.push({ type: 'delete', key: object });
   }
 
   private referableChanged({ kind }: ResourceKind, changes: readonly Change<null>[]): void {
@@ -408,6 +410,7 @@ class ClusterSource implements KubernetesSource {
   }
 
   private flush(): void {
+    this.held.release();
     const events = this.lists.pass(this.outbox, (name) => this.held.hasAnyIn(name));
     this.outbox = [];
     if (events.length > 0) this.listener?.(events);

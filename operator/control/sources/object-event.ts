@@ -19,13 +19,13 @@ export type ObjectEvent =
 /** A version of an object that the source holds back. */
 export interface ObjectWait {
   readonly object: RawObject;
-  /** The keys of the changed Secrets and ConfigMaps that it waits for. */
+  /** The keys of the changed Secrets and ConfigMaps that it waits for. Empty for a removal that waits for other objects. */
   readonly inputs: readonly string[];
 }
 
 export interface ObjectSource extends AsyncDisposable {
   /** The objects that are held back, by object key. Only a cluster's source holds objects back. */
-  readonly waits?: ReadonlyMap<string, ObjectWait>;
+  readonly waits?: ReadonlyMap<string, ObjectWait> | undefined;
   /** The source calls this function, if it is set, with the key of each entry of `waits` that has changed. */
   onWait?: ((key: string) => void) | undefined;
   /** Starts emitting events, one call per batch. Resolves after `synced` was emitted. */

@@ -20,7 +20,10 @@ export function statusOfWait(
   const { namespace, name, generation: observedGeneration } = wait.object;
   const object = { kind: wait.object.kind, namespace, name };
   const inputs = wait.inputs.map((key) => titleOf(parseKey(key))).join(', ');
-  const message = `the newest version waits until the operator has read the changed ${inputs}`;
+  const message =
+    inputs === ''
+      ? 'the newest version removes something, so it waits for earlier changes that may replace it'
+      : `the newest version waits until the operator has read the changed ${inputs}`;
   const diagnostics = [...(served?.diagnostics ?? []), diagnostic('InputPending', object, '', message)];
   // Only compile can tell whether an Ingress or an object of the Gateway API belongs to this gateway.
   if (kind?.group !== ownGroup) return served && hasUnits ? { ...served, diagnostics } : served;

@@ -20,6 +20,7 @@ import { httpRouteKind, grpcRouteKind } from './resources/routes.ts';
 import type { ClosedForm, KindExplanation, ReadOptions, ResourceKind } from '#operator/resources/kind.ts';
 import { entries } from '#operator/resources/references.ts';
 import { streamRouteKinds } from './resources/stream-routes.ts';
+import { partsAt } from '#operator/resources/parts.ts';
 
 const explain: KindExplanation = {
   hosts: (spec) => [spec['hostnames'], entries(spec['listeners']).map(({ hostname }) => hostname)].flat(),
@@ -38,7 +39,28 @@ const shared = {
   enabled: ({ gateways }) => gateways?.enabled === true,
   needs: ['ConfigMap', 'Namespace'],
   references: gatewayReferences,
+  parts,
 } satisfies Partial<ResourceKind>;
+
+const partPaths = [
+  'parentRefs',
+  'targetRefs',
+  'targetRef',
+  'hostnames',
+  'listeners.name',
+  'listeners.hostname',
+  'rules.matches',
+  ...['rules.filters', 'rules.backendRefs.filters', 'listeners.filters.requests'].flatMap((list) => [
+    `${list}.type`,
+    `${list}.extensionRef`,
+  ]),
+];
+
+function parts({ spec }: RawObject): string[] {
+  const backends = entries(spec['rules']).flatMap((rule) => entries(rule['backendRefs']));
+  const pipelines = backends.filter(({ kind }) => kind === 'Pipeline');
+  return [...partsAt(spec, ...partPaths), ...partsAt(pipelines, 'name')];
+}
 
 /** The annotation becomes a TLS option of each listener that has a hostname and needs a certificate. */
 function autoCertified(

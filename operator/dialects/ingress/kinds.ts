@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
-import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
+import { nginxPrefix, protectingKeyOf } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { closedIngress } from './resources/closed-ingress.ts';
 import { ingressOfFiles } from './compile/options.ts';
 import { parseObjectName } from './nginx/annotations/keys.ts';
@@ -18,6 +18,9 @@ import { objectNamed, itemsOf, type NamedObject } from '#operator/resources/name
 import type { RawObject } from '#operator/resources/object.ts';
 import { entries, referenceKey } from '#operator/resources/references.ts';
 import { whyNotOurIngress } from './not-ours.ts';
+import { partsAt } from '#operator/resources/parts.ts';
+import { filtersAnnotation } from './resources/filters-annotation.ts';
+import { bearsOnProtection } from './resources/foreign-annotations.ts';
 
 const shared: SharedKind = {
   classOf: ({ spec, annotations }) => JSON.stringify([spec['ingressClassName'], annotations[legacyClassAnnotation]]),
@@ -73,6 +76,7 @@ export const ingressKinds: readonly ResourceKind[] = [
     closed: closedIngress,
     usedAnnotations: readableAnnotations,
     references,
+    parts,
     namedObjects: namedByIngress,
     shared,
     explain: {
@@ -85,6 +89,15 @@ export const ingressKinds: readonly ResourceKind[] = [
   // An IngressClass has no hosts, but `explain` needs it to decide whether an Ingress is served.
   { ...ingressClassKind, usedAnnotations: (all) => all, explain: { hosts: () => [] } },
 ];
+
+function parts({ spec, annotations }: RawObject): string[] {
+  const ofRules = ['host', 'http.paths.path', 'http.paths.backend.resource'].map((field) => `rules.${field}`);
+  return [
+    ...partsAt(spec, 'ingressClassName', 'tls.hosts', 'defaultBackend.*', 'defaultBackend.resource', ...ofRules),
+    ...Object.keys(annotations).filter((name) => protectingKeyOf(name) !== null || bearsOnProtection(name)),
+    ...(annotations[filtersAnnotation]?.match(/[^\s,]+/g) ?? []),
+  ];
+}
 
 function references(object: RawObject, { ingress, configMaps }: ReadOptions): string[] {
   const { namespace, spec, annotations } = object;

@@ -10,6 +10,11 @@ import { celRules } from '../validation/rule.ts';
 
 export const targetKinds = ['Gateway', 'IngressClass'] as const;
 
+/** The only namespace of a cluster whose objects may target an IngressClass. An operator outside a Pod has none of its own. */
+export function classNamespaceOf(operatorNamespace = ''): string {
+  return operatorNamespace || 'easegress-system';
+}
+
 const targetSchema = targetSchemaOf(targetKinds, {
   kind: "A Gateway of this namespace, or in the operator's namespace an IngressClass.",
   sectionName: 'One listener of the Gateway. Default: all.',

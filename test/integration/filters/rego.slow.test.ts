@@ -14,6 +14,8 @@ import { rawObject } from '#test/support/fixtures/objects.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
 
 const installed = spawnSync('bash', [path.join(import.meta.dirname, '../../../hack/install/test-servers/opa.sh')], {
   encoding: 'utf8',
@@ -80,7 +82,7 @@ describe.skipIf(reason !== '')(`Rego source${reason}`, () => {
       [Symbol.asyncDispose]: () => Promise.resolve(),
     };
     const seen: string[] = [];
-    await using source = withCompiledPolicies(cluster, 'affected objects');
+    await using source = withCompiledPolicies(cluster, { kinds, classNamespace: 'system', clock: systemClock });
     await source.start((events) => {
       for (const event of events) if (event.type === 'upsert') seen.push(event.object.name.slice(0, 4));
     });

@@ -9,11 +9,15 @@ import { fileEvent } from '../named-files.ts';
 import type { ObjectEvent, ObjectSource } from '../object-event.ts';
 import { buildRego } from './opa-build.ts';
 import { PolicyIndex, type PolicyUse } from './policy-index.ts';
+import { ChangeOrder, type OrderOptions } from '../change-order.ts';
 
 type Listener = (events: readonly ObjectEvent[]) => void;
 
-/** Which changes wait for a policy. An edit of a file takes effect as a whole, but a tenant must not delay others. */
-type Hold = 'all changes' | 'affected objects';
+/**
+ * Which changes wait for a policy. An edit of a file takes effect as a whole. In a cluster, a tenant must not delay others,
+ * so only the affected objects wait, and the removals behind them.
+ */
+type Hold = 'all changes' | OrderOptions;
 
 const concurrency = 2;
 /** The initial sync waits this long for policies. */
@@ -43,8 +47,11 @@ interface Job extends Pick<PolicyUse, 'key' | 'base64'> {
 }
 
 class CompilingSource implements ObjectSource {
+  readonly waits: ObjectSource['waits'];
+  onWait: ObjectSource['onWait'];
   private readonly inner: ObjectSource;
-  private readonly hold: Hold;
+  /** Null if all changes wait. */
+  private readonly order: ChangeOrder | null;
   private readonly index = new PolicyIndex();
   /** By name of the compiled policy. */
   private readonly jobs = new Map<string, Job>();
@@ -60,7 +67,9 @@ class CompilingSource implements ObjectSource {
 
   constructor(inner: ObjectSource, hold: Hold) {
     this.inner = inner;
-    this.hold = hold;
+    this.order = hold === 'all changes' ? null : new ChangeOrder(hold, () => this.release([]));
+    this.waits = inner.waits;
+    inner.onWait = (key) => this.onWait?.(key);
   }
 
   async start(listener: Listener): Promise<void> {
@@ -79,6 +88,7 @@ class CompilingSource implements ObjectSource {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.ended.abort();
+    this.order?.[Symbol.dispose]();
     this.synced.resolve();
     for (const job of this.jobs.values()) clearTimeout(job.retryTimer);
     await this.inner[Symbol.asyncDispose]();
@@ -141,17 +151,25 @@ class CompilingSource implements ObjectSource {
   /** Forwards the held and new events that need not wait. */
   private release(events: readonly ObjectEvent[]): void {
     const isBusy = this.waitingObjects.size > 0 && !this.overdue;
-    if (!isBusy && this.held.size === 0) return this.emit(events);
+    if (!isBusy && this.held.size === 0 && this.order === null) return this.emit(events);
     for (const event of events) {
       const subject = event.type === 'upsert' ? event.object : event.type === 'delete' ? event.key : null;
       this.held.set(subject === null ? event : keyOf(subject), event);
     }
-    if (isBusy && this.hold === 'all changes') return;
-    const ready = [...this.held].filter(
-      ([key, { type }]) => !isBusy || (type !== 'synced' && !this.waitingObjects.has(key)),
-    );
-    for (const [key] of ready) this.held.delete(key);
-    if (ready.length > 0) this.emit(ready.map(([, event]) => event));
+    if (isBusy && this.order === null) return;
+    const ready: ObjectEvent[] = [];
+    for (const [key, event] of this.held) {
+      const waits = isBusy && (event.type === 'synced' || this.waitingObjects.has(key));
+      const forward = (): void => {
+        this.held.delete(key);
+        ready.push(event);
+      };
+      if (this.order !== null && typeof key === 'string')
+        this.order.submit(key, event.type === 'upsert' ? event.object : null, waits ? null : forward);
+      else if (!waits) forward();
+    }
+    this.order?.release();
+    if (ready.length > 0) this.emit(ready);
   }
 
   private emit(events: readonly ObjectEvent[]): void {
