@@ -1,4 +1,5 @@
-// Fetches or revalidates a response and stores it. A fetch outlives its client if other requests wait for it.
+// Fetches or revalidates a response and stores it. A fetch outlives its client if other requests wait for the response,
+// or if a stale response could replace an error: clients that give up early would otherwise hide that the server hangs.
 //
 //   start ─┬─ 304 ──────────────▶ update the stored response ─┐
 //          ├─ storable response ─▶ record ─▶ check the coding ─┴─▶ store ─┐
@@ -51,6 +52,7 @@ export class Fetch extends CacheForward {
   private recording: RecordedBody | null = null;
   private timers: (() => void)[] | null = [];
   private isUnattended = false;
+  private isOverdue = false;
 
   constructor(lookup: Requester, occasion: Occasion) {
     super(lookup);
@@ -66,6 +68,7 @@ export class Fetch extends CacheForward {
   start(): void {
     const { cache, request } = this.lookup;
     if (this.occasion.inBackground) this.continueUnattended();
+    if (this.canRevealHang) this.timers?.push(cache.scope.timer(cache.policy.maxWait, () => this.noteOverdue()));
     this.limitLease(cache.policy.maxWait);
     const waited = this.occasion.inBackground ? 0 : this.lookup.waited;
     this.call = this.lookup.upstream.send({ ...request, headers: this.headersToSend(), body: null }, this, waited);
@@ -73,7 +76,7 @@ export class Fetch extends CacheForward {
 
   head(head: ResponseHead, body: Body | null): void {
     const { stale, reason } = this.occasion;
-    this.noteOutcome(serverErrors.has(head.status));
+    this.noteOutcome(serverErrors.has(head.status) || (stale === null && head.status === 429));
     if (head.status === 304 && this.revalidates && stale !== null) {
       body?.cancel(null);
       return this.revalidated(stale, head.headers);
@@ -103,8 +106,28 @@ export class Fetch extends CacheForward {
   override cancel(cause: ProxyError): void {
     this.receiver = null;
     if (this.isUnattended) return;
-    if (this.hasLease && this.lookup.cache.store.flights.isAwaited(this.occasion.flight)) this.continueUnattended();
+    if (this.isAwaited || (this.canRevealHang && !this.isOverdue && this.takeLease())) this.continueUnattended();
     else this.giveUp(cause);
+  }
+
+  private get isAwaited(): boolean {
+    return this.hasLease && this.lookup.cache.store.flights.isAwaited(this.occasion.flight);
+  }
+
+  /** The server has not responded yet, and `stale-if-error` would spare later requests the wait. */
+  private get canRevealHang(): boolean {
+    const { stale } = this.occasion;
+    const { policy, scope } = this.lookup.cache;
+    const isPending = this.timers !== null && this.recording === null;
+    return isPending && policy.maxWait > 0 && stale !== null && coversError(stale.record, scope.now());
+  }
+
+  /** The lease ensures that only one fetch of a page continues without a client. */
+  private takeLease(): boolean {
+    if (this.hasLease) return true;
+    this.hasLease = this.lookup.cache.store.flights.acquire(this.occasion.flight) === 'acquired';
+    this.limitLease(this.lookup.cache.policy.maxWait);
+    return this.hasLease;
   }
 
   /** The client's conditions are applied to the response instead, because a 304 cannot fill the cache. */
@@ -141,7 +164,13 @@ export class Fetch extends CacheForward {
     const { store, scope } = this.lookup.cache;
     const { flight, stale } = this.occasion;
     if (!hasFailed) store.flights.noteSuccess(flight);
-    else if (stale !== null) store.flights.noteFailure(flight, scope.now());
+    else if (stale !== null || this.isAwaited) store.flights.noteFailure(flight, scope.now());
+  }
+
+  private noteOverdue(): void {
+    const { store, scope } = this.lookup.cache;
+    this.isOverdue = true;
+    if (this.canRevealHang) store.flights.noteOverdue(this.occasion.flight, scope.now());
   }
 
   /** Returns false unless `stale-if-error` applies. */
@@ -188,6 +217,7 @@ export class Fetch extends CacheForward {
       abandoned: () => this.cancel(unwanted),
       recorded: (outcome) => {
         if (outcome === 'unsuitable') this.noteUncacheable();
+        if (outcome === 'broken' && this.occasion.stale === null) this.noteOutcome(true);
         if (typeof outcome === 'string') this.finish();
         else checkCoding(coding, outcome, (isValid) => (isValid ? this.store(admitted, outcome) : this.finish()));
       },
@@ -229,6 +259,8 @@ export class Fetch extends CacheForward {
   }
 
   private giveUp(cause: ProxyError): void {
+    // The server still hangs, so the next requests must not begin to wait again.
+    if (this.occasion.inBackground) this.noteOverdue();
     if (this.recording === null) this.call?.cancel(cause);
     else this.recording.giveUp();
     this.finish();

@@ -30,7 +30,7 @@ interface Subject {
   readonly facts: CacheRequest;
 }
 
-/** A request waits a second time if the first response was another variant. */
+/** A request waits a second time if the first fetch failed, or brought another variant. */
 const maxWaits = 2;
 /** After a failed refresh, no further refresh is attempted for this long. */
 const refreshPauseMs = 1000;
@@ -124,7 +124,7 @@ class Lookup implements Requester, UpstreamCall {
       `${parameters}; ttl=${Math.floor(left / 1000)}`,
     );
     this.upstream.keepSession?.(this.request, reply.headers, this.client.client);
-    if (left <= 0 && this.isOutage(this.flight(), now)) this.ctx.addTag(cacheTags.failing);
+    if (left <= 0 && this.isFailing(this.flight(), now)) this.ctx.addTag(cacheTags.failing);
     this.client.respond(reply, reply.body);
   }
 
@@ -178,13 +178,20 @@ class Lookup implements Requester, UpstreamCall {
     }
     const goesAlone = isLate || policy.maxWait <= 0 || reason === 'request' || store.flights.isUncacheable(flight);
     const lease = goesAlone ? null : store.flights.acquire(flight);
-    if (lease === 'taken' && !waitedInVain) return this.wait(flight);
+    // After a failed fetch, the waiting requests would otherwise all reach the sick server at once.
+    const waits = !waitedInVain || (this.waits < maxWaits && this.isFailing(flight, now));
+    if (lease === 'taken' && waits) return this.wait(flight);
     const hasLease = lease === 'acquired';
     if (hasLease && this.wasReplaced(stale, flight, now)) return this.look();
     this.send(new Fetch(this, { stale, reason, flight, hasLease, inBackground: false }));
   }
 
-  /** The last refresh has failed, and it is either recent or the next one is still in progress. */
+  /** An outage in which a fetch has really failed. A server that is only slow causes no failures in the statistics. */
+  private isFailing(flight: PendingFetch, now: number): boolean {
+    return this.cache.store.flights.hasFailed(flight) && this.isOutage(flight, now);
+  }
+
+  /** The last fetch has failed or was overdue. Either that was recent, or a fetch is still in progress. */
   private isOutage(flight: PendingFetch, now: number): boolean {
     const { flights } = this.cache.store;
     const ms = flights.sinceFailure(flight, now);

@@ -4,7 +4,7 @@
 //   leases       which thread is fetching the key, and whether others wait for it
 //   uncacheable  keys whose last response could not be shared, so that waiting for the next one is useless
 //   changes      counts purges and invalidations, so that a response that was under way meanwhile is not stored
-//   failures     when the server last failed to refresh a stale response, so that it is not asked for every request
+//   failures     when a fetch last failed or was overdue, so that a sick server is not asked for every request
 
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { type CacheMemory, flightCount } from './memory.ts';
@@ -13,6 +13,8 @@ import { type CacheMemory, flightCount } from './memory.ts';
 const threadMask = 0x3ff;
 const awaited = 0x400;
 const tagMask = ~(threadMask | awaited);
+/** A flag beside the tag in `failures`: the fetch has outlasted `maxWait`, but may still succeed. */
+const overdue = 1;
 
 export interface PendingFetch {
   readonly at: number;
@@ -77,10 +79,10 @@ export class PendingFetches {
     else Atomics.compareExchange(this.memory.uncacheable, at, tag, 0);
   }
 
-  /** Milliseconds since the last refresh failed; infinite if it succeeded. */
+  /** Milliseconds since the last fetch failed or was overdue; infinite if that fetch succeeded. */
   sinceFailure({ at, tag }: PendingFetch, now: number): number {
     const { failures } = this.memory;
-    if (Atomics.load(failures, 2 * at) !== tag) return Number.POSITIVE_INFINITY;
+    if ((Atomics.load(failures, 2 * at) & tagMask) !== tag) return Number.POSITIVE_INFINITY;
     // The time wraps around at 32 bits, and another thread may have read a slightly later one.
     return Math.abs((now - Atomics.load(failures, 2 * at + 1)) | 0);
   }
@@ -90,8 +92,18 @@ export class PendingFetches {
     Atomics.store(this.memory.failures, 2 * at, tag);
   }
 
+  noteOverdue(flight: PendingFetch, now: number): void {
+    this.noteFailure(this.hasFailed(flight) ? flight : { at: flight.at, tag: flight.tag | overdue }, now);
+  }
+
+  /** Whether a fetch has failed since the last success. An overdue fetch does not count. */
+  hasFailed({ at, tag }: PendingFetch): boolean {
+    return Atomics.load(this.memory.failures, 2 * at) === tag;
+  }
+
   noteSuccess({ at, tag }: PendingFetch): void {
     Atomics.compareExchange(this.memory.failures, 2 * at, tag, 0);
+    Atomics.compareExchange(this.memory.failures, 2 * at, tag | overdue, 0);
   }
 
   noteChange(key: string): void {
