@@ -4,6 +4,8 @@ import { BurstWatch } from './burst-watch.ts';
 type Phase = readonly [seconds: number, sockets: number, busy: number, mebibytes: number];
 
 const calm: Phase = [20, 10, 0.05, 20];
+const pulses = (growth: number): Phase[] =>
+  Array.from({ length: 30 }, (_, second) => [1, 10, second % 2 === 0 ? 1 : 0, 60 + growth * second]);
 
 it.each<[string, Phase[], number[]]>([
   ['once after waiting clients have left', [calm, [20, 5000, 0.05, 60], [60, 10, 0.05, 60]], [41]],
@@ -15,11 +17,8 @@ it.each<[string, Phase[], number[]]>([
   ],
   ['never under steady load', [calm, [600, 1000, 0.9, 80]], []],
   ['never after requests that died young', [calm, [30, 1000, 1, 25], calm], []],
-  [
-    'at most every ten seconds',
-    [calm, ...Array.from({ length: 30 }, (_, second): Phase => [1, 10, second % 2 === 0 ? 1 : 0, 60])],
-    [21, 31, 41],
-  ],
+  ['only once for memory that survives, such as that of new routes', [calm, ...pulses(0)], [21]],
+  ['at most every ten seconds', [calm, ...pulses(10)], [21, 31, 41]],
 ])('collects %s', (_, phases, expected) => {
   const watch = new BurstWatch();
   const samples = phases.flatMap(([length, sockets, busy, mebibytes]) =>

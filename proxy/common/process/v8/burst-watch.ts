@@ -29,6 +29,8 @@ export class BurstWatch {
   private peak = { sockets: 0, busy: 0 };
   private lastSockets = 0;
   private fewestBytes = Number.POSITIVE_INFINITY;
+  /** The smallest size since the last collection. That size includes routes and caches, which are no garbage. */
+  private keptBytes = Number.POSITIVE_INFINITY;
   private samples = 0;
 
   /** Call once a second. Returns true once for each burst that has left memory behind. */
@@ -38,13 +40,17 @@ export class BurstWatch {
     this.lastSockets = sockets;
     this.peak = { sockets: Math.max(this.peak.sockets, sockets), busy: Math.max(this.peak.busy, busy) };
     this.fewestBytes = Math.min(this.fewestBytes, bytes);
+    this.keptBytes = Math.min(this.keptBytes, bytes);
     const hasFallen = (load: keyof typeof leastDrop): boolean =>
       this.peak[load] - sample[load] >= Math.max(leastDrop[load], this.peak[load] / 2);
     if (++this.samples < leastSamplesBetween || isStillFalling) return false;
     if (!hasFallen('sockets') && !hasFallen('busy')) return false;
+    // The memory of clients that have now left may have survived the last collection.
+    const baseline = hasFallen('sockets') ? this.fewestBytes : this.keptBytes;
     // Waiting clients keep the thread idle, so the peak of sockets must outlast a collection for the fall of work.
     this.peak = { sockets: hasFallen('sockets') ? sockets : this.peak.sockets, busy };
-    if (bytes - this.fewestBytes < worthwhileBytes) return false;
+    if (bytes - baseline < worthwhileBytes) return false;
+    this.keptBytes = bytes;
     this.samples = 0;
     return true;
   }
