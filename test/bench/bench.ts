@@ -81,6 +81,7 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   functions: async (own) => (await import('./functions.ts')).measureFunctions(own),
   scrape: async (own) => (await import('./scrape.ts')).measureScrape(own),
   'dying-server': () => program('dying-server.ts'),
+  incidents: () => program('incidents/incidents.ts', podNetwork),
   'shared-limits': () => program('shared-limits.ts'),
   propagation: async (own) => (await import('./propagation/propagation.ts')).measurePropagation(own),
   acme: async (own) => (await import('./acme.ts')).measureAcme(own),

@@ -82,8 +82,8 @@ function cluster({ task, upstreamPort }: PeerArgs, name: string): object {
   };
 }
 
-function address(port: number): object {
-  return { socket_address: { address: '127.0.0.1', port_value: port } };
+export function address(port: number, host = '127.0.0.1'): object {
+  return { socket_address: { address: host, port_value: port } };
 }
 
 /** Where hack/install/bench-peers.sh puts it. */

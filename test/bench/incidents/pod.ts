@@ -1,0 +1,85 @@
+// A simulated Pod. HTTP/1.1 uses bare sockets, because one process plays hundreds of Pods and their clients.
+
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
+import { createServer, type Server, type Socket } from 'node:net';
+import type { PodState, Scenario } from './scenarios.ts';
+
+export const podPort = 8000;
+export const checkPath = '/healthz';
+
+/** How many requests a Pod with `admits` takes at once. */
+const burst = 3;
+
+export class Pod implements Disposable {
+  readonly address: string;
+  state: PodState = {};
+  private readonly scenario: Scenario;
+  private readonly elapsed: () => number;
+  private readonly server: Server;
+  private readonly sockets = new Set<Socket>();
+  private tokens = burst;
+  private refilledAt = Number.NEGATIVE_INFINITY;
+  private queueEndsAt = Number.NEGATIVE_INFINITY;
+
+  /** `elapsed` gives the seconds since the incident began. */
+  constructor(address: string, scenario: Scenario, elapsed: () => number) {
+    this.address = address;
+    this.scenario = scenario;
+    this.elapsed = elapsed;
+    this.server = scenario.isGrpc
+      ? createHttp2Server().on('stream', (stream: ServerHttp2Stream) => this.onCall(stream))
+      : createServer((socket) => socket.on('data', (data: Buffer) => this.onRequest(socket, data)));
+    this.server.on('connection', (socket) => {
+      // Gateways reset the connections of attempts that they give up.
+      this.sockets.add(socket.on('error', () => {}).on('close', () => this.sockets.delete(socket)));
+    });
+    this.server.listen(podPort, address);
+  }
+
+  /** The caller drops the packets, so that one command changes the firewall for all Pods. */
+  enter(state: PodState): void {
+    if (state.refusesConnections && !this.state.refusesConnections) this[Symbol.dispose]();
+    if (!state.refusesConnections && this.state.refusesConnections) this.server.listen(podPort, this.address);
+    this.state = state;
+  }
+
+  [Symbol.dispose](): void {
+    this.server.close();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private onRequest(socket: Socket, data: Buffer): void {
+    // The body of a POST may arrive apart from its head.
+    if (!data.includes(' HTTP/1.')) return;
+    const respond = (status: number): void => {
+      const advice = status === 429 || status === 503 ? 'Retry-After: 5\r\n' : '';
+      if (socket.writable) socket.write(`HTTP/1.1 ${status} Pod\r\n${advice}Content-Length: 0\r\n\r\n`);
+    };
+    if (data.includes(checkPath)) respond(this.state.failsChecks ? 500 : 200);
+    else this.process(respond);
+  }
+
+  private onCall(stream: ServerHttp2Stream): void {
+    stream.on('error', () => {}).resume();
+    this.process((status) => {
+      const headers = { 'content-type': 'application/grpc', 'grpc-status': status === 200 ? 0 : 14 };
+      if (!stream.closed && !stream.destroyed) stream.respond(headers, { endStream: true });
+    });
+  }
+
+  private process(respond: (status: number) => void): void {
+    const { status, responseTime = 0.02, admits, refusal = 503, processes, isStalled } = this.state;
+    const now = this.elapsed();
+    if (status !== undefined) return respond(status);
+    if (admits !== undefined) {
+      this.tokens = Math.min(burst, this.tokens + (now - this.refilledAt) * admits);
+      this.refilledAt = now;
+      if (this.tokens < 1) return respond(refusal);
+      this.tokens--;
+    }
+    if (processes !== undefined) {
+      this.queueEndsAt = Math.max(this.queueEndsAt, isStalled ? this.scenario.duration : now) + 1 / processes;
+    }
+    setTimeout(respond, 1000 * (processes === undefined ? responseTime : this.queueEndsAt - now), 200).unref();
+  }
+}

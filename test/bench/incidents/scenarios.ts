@@ -1,0 +1,98 @@
+// The incidents of a backend that the row `incidents` simulates. All times are seconds.
+
+/** How a Pod behaves at one moment. A Pod without any of these fields is healthy. */
+export interface PodState {
+  /** Sent at once, for every request. */
+  readonly status?: number;
+  readonly responseTime?: number;
+  readonly refusesConnections?: boolean;
+  readonly dropsPackets?: boolean;
+  readonly failsChecks?: boolean;
+  /** Requests per second. Further requests get `refusal`, which is 503 by default. */
+  readonly admits?: number;
+  readonly refusal?: number;
+  /** Requests per second. Further requests queue, and are processed even if their client has left. */
+  readonly processes?: number;
+  /** The queue does not move until the incident ends. */
+  readonly isStalled?: boolean;
+}
+
+export interface Scenario {
+  readonly title: string;
+  readonly duration: number;
+  /** How long the load continues after the incident. Default: 20. */
+  readonly aftermath?: number;
+  /** The share of the Pods that the incident affects, which is at least one Pod. Default: all. */
+  readonly share?: number;
+  /** The affected Pods follow each other in the list of endpoints. By default they are spread evenly. */
+  readonly areAdjacent?: true;
+  /** The state of an affected Pod, by the time since the incident began. */
+  readonly fault: (elapsed: number) => PodState;
+  /** The state of all Pods apart from the fault, by the same time, which is negative before the incident. */
+  readonly usual?: (elapsed: number) => PodState;
+  /** How long clients wait. Default: 5. */
+  readonly patience?: number;
+  readonly isGrpc?: true;
+  readonly hasLeastRequest?: true;
+  readonly hasChecks?: true;
+  readonly hasStandby?: true;
+}
+
+/** Requests per second. */
+export const ratePerPod = 2;
+
+const busy = { usual: () => ({ processes: ratePerPod / 0.7 }), aftermath: 60 };
+const limited = { usual: () => ({ admits: 3 }), duration: 25, aftermath: 40 };
+const tenth = { share: 0.1, duration: 25 };
+const leastRequest = { ...tenth, hasLeastRequest: true, usual: () => ({ responseTime: 1 }) } as const;
+const silent = { duration: 30, fault: () => ({ dropsPackets: true }) };
+const grpc = { isGrpc: true, patience: 1 } as const;
+const responds = (status: number) => (): PodState => ({ status });
+const refuses = (): PodState => ({ refusesConnections: true });
+
+export const scenarios: Readonly<Record<string, Scenario>> = {
+  blip: { title: 'all Pods fail for 3 s, at 70 % load', ...busy, duration: 3, fault: responds(500) },
+  stall: { title: 'all stall for 6 s, at 70 % load', ...busy, duration: 6, fault: () => ({ isStalled: true }) },
+  restart: {
+    title: 'all are down for 10 s, and return cold',
+    duration: 10,
+    aftermath: 55,
+    fault: refuses,
+    usual: (elapsed) => ({ admits: elapsed < 0 ? 3 : Math.min(3, 0.5 + Math.max(0, elapsed - 10) / 6) }),
+  },
+  errors: { title: 'all send 500 for 15 s', duration: 15, fault: responds(500) },
+  checks: { title: 'only health checks fail', duration: 20, hasChecks: true, fault: () => ({ failsChecks: true }) },
+  'overload-503': { title: 'overload with 503', ...limited, fault: () => ({ admits: 1.2 }) },
+  'overload-429': { title: 'overload with 429', ...limited, fault: () => ({ admits: 1.2, refusal: 429 }) },
+  'bad-pod': { title: 'a tenth send 500', ...tenth, fault: responds(500) },
+  'least-500': { title: 'a tenth send 500, with `leastRequest`', ...leastRequest, fault: responds(500) },
+  'least-429': { title: 'a tenth send 429, with `leastRequest`', ...leastRequest, fault: responds(429) },
+  slow: { title: 'a tenth are too slow for the clients', ...tenth, patience: 2, fault: () => ({ responseTime: 2.5 }) },
+  crash: { title: 'half crash', share: 0.5, areAdjacent: true, duration: 15, fault: refuses },
+  zone: { title: 'a zone drops packets', ...silent, share: 0.3 },
+  'zone-grpc': { title: 'a zone drops packets; gRPC', ...silent, ...grpc, share: 0.3 },
+  flap: {
+    title: 'with a standby: all flap',
+    duration: 28,
+    hasStandby: true,
+    fault: (elapsed) => ({ refusesConnections: elapsed % 8 < 4 }),
+  },
+  site: { title: 'with a standby: all drop packets', ...silent, hasStandby: true, patience: 15 },
+  'site-grpc': { title: 'with a standby: all drop packets; gRPC', ...silent, ...grpc, hasStandby: true },
+};
+
+/** From the beginning of the incident to the end of the load. */
+export function lengthOf({ duration, aftermath = 20 }: Scenario): number {
+  return duration + aftermath;
+}
+
+export function stateOf(
+  scenario: Scenario,
+  { index, count }: { index: number; count: number },
+  elapsed: number,
+): PodState {
+  const affected = Math.max(1, Math.round((scenario.share ?? 1) * count));
+  const rank = scenario.areAdjacent ? index : (index * affected) % count;
+  const isFaulty = rank < affected && elapsed >= 0 && elapsed < scenario.duration;
+  return { ...scenario.usual?.(elapsed), ...(isFaulty && scenario.fault(elapsed)) };
+}

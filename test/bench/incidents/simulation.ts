@@ -1,0 +1,114 @@
+// Plays several incidents at the same time behind all gateways, at a fixed rate of requests.
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#test/support/until.ts';
+import { startPinned } from '../processes.ts';
+import { type Clients, grpcClients, httpClients } from './clients.ts';
+import { commands, type Contestant, type Route } from './gateways.ts';
+import { Pod } from './pod.ts';
+import { lengthOf, ratePerPod, type Scenario, stateOf } from './scenarios.ts';
+
+export interface Trial {
+  readonly scenario: Scenario;
+  readonly podCount: number;
+  readonly round: number;
+}
+
+export interface Outcome extends Trial {
+  readonly contestant: Contestant;
+  /** When each failed request was sent, in seconds since the incident began. */
+  readonly failures: number[];
+}
+
+interface Lane extends Route, Outcome {
+  readonly clients: Clients;
+  readonly servers: readonly Pod[];
+  /** When the next request is due. */
+  dueAt: number;
+}
+
+/** Seconds of load before the incident. */
+const lead = 5;
+/** After a longer pause of this process, the overdue requests would arrive as a burst that no incident has. */
+const maxPauseSeconds = 1;
+
+const firewall = `table ip incidents {
+  set silent { type ipv4_addr; }
+  chain input { type filter hook input priority 0; ip daddr @silent drop; ip saddr @silent drop; }
+}`;
+
+export async function simulate(trials: readonly Trial[], contestants: readonly Contestant[]): Promise<Outcome[]> {
+  if (process.env['EASEGRESS_POD_ADDRESSES'] === undefined)
+    throw new Error('run this through hack/cluster/pod-network.sh, because it changes the firewall');
+  execFileSync('nft', [firewall]);
+  await using parts = new AsyncDisposableStack();
+  let beginsAt = 0;
+  const elapsed = (): number => (performance.now() - beginsAt) / 1000;
+  const pairs = trials.flatMap((trial) => contestants.map((contestant) => ({ ...trial, contestant })));
+  const lanes = pairs.map((pair, n): Lane => {
+    const { scenario, podCount, round } = pair;
+    const [network, port] = [`127.${1 + (n >> 8)}.${n & 255}`, 10_000 + n];
+    const start = (host: number): Pod => parts.use(new Pod(`${network}.${host}`, scenario, elapsed));
+    const servers = Array.from({ length: podCount }, (_, index) => start(100 + index));
+    const clients = (scenario.isGrpc ? grpcClients : httpClients)(port, 1000 * (scenario.patience ?? 5), round);
+    const route = { name: `shop${n}`, port, pods: servers.map(({ address }) => address), standby: start(1).address };
+    return { ...pair, ...route, servers, clients, failures: [], dueAt: -lead };
+  });
+  await startGateways(lanes, parts);
+  await Promise.all(
+    lanes.map(({ contestant, scenario, clients }) =>
+      until(`${contestant.name} serves before "${scenario.title}"`, () => clients.send()),
+    ),
+  );
+  beginsAt = performance.now() + 1000 * lead;
+  await play(lanes, elapsed);
+  return lanes;
+}
+
+async function startGateways(routes: readonly Route[], parts: AsyncDisposableStack): Promise<void> {
+  const dir = parts.use(mkdtempDisposableSync(path.join(tmpdir(), 'incidents-'))).path;
+  const write = (name: string, text: string): string => {
+    writeFileSync(path.join(dir, name), text);
+    return path.join(dir, name);
+  };
+  for (const [gateway, own] of Map.groupBy(routes, ({ contestant }) => contestant.gateway)) {
+    parts.use(await startPinned(commands[gateway](own, write), '0,1', own[0]?.port ?? 0, write(`${gateway}.log`, '')));
+  }
+}
+
+async function play(lanes: readonly Lane[], elapsed: () => number): Promise<void> {
+  const end = Math.max(...lanes.map(({ scenario }) => lengthOf(scenario)));
+  let running = 0;
+  const send = async ({ clients, failures, dueAt }: Lane): Promise<void> => {
+    running++;
+    if (!(await clients.send())) failures.push(dueAt);
+    running--;
+  };
+  for (let now = elapsed(); now < end; now = elapsed()) {
+    updatePods(lanes, now);
+    for (const lane of lanes) {
+      const last = Math.min(now, lengthOf(lane.scenario));
+      for (; lane.dueAt < last; lane.dueAt += 1 / (ratePerPod * lane.podCount)) void send(lane);
+    }
+    await sleep(25);
+    if (elapsed() - now > maxPauseSeconds) throw new Error('the machine is too busy to keep the rate of requests');
+  }
+  await until('all requests have ended', () => running === 0);
+}
+
+function updatePods(lanes: readonly Lane[], elapsed: number): void {
+  const changes: string[] = [];
+  for (const { scenario, servers } of lanes) {
+    for (const [index, pod] of servers.entries()) {
+      const state = stateOf(scenario, { index, count: servers.length }, elapsed);
+      if (state.dropsPackets !== pod.state.dropsPackets)
+        changes.push(`${state.dropsPackets ? 'add' : 'delete'} element ip incidents silent { ${pod.address} }`);
+      pod.enter(state);
+    }
+  }
+  if (changes.length > 0) execFileSync('nft', [changes.join('; ')]);
+}
