@@ -1,6 +1,8 @@
-// Gives every setting of a BackendPolicy to every dialect. If a new setting fails here, the dialect probably writes a default
-// for it into its pools, and has to list the setting in `defaults` of its BackendScope.
+// Follows every setting of a BackendPolicy or pool into the units, and every field of those units into the proxy. If a new
+// setting fails for all dialects, upstreams.ts does not compile it. If it fails for one, that dialect probably writes a
+// default for it into its pools, and has to list the setting in `defaults` of its BackendScope.
 
+import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { compile, readDocument } from '#test/support/extensions.ts';
 import { edgeGateway, edgeRoute } from '#test/support/fixtures/attached.ts';
@@ -9,6 +11,9 @@ import { object, pipeline } from '#test/support/fixtures/manifests.ts';
 import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { type SettingName, settingNames } from '#operator/resources/backend-policy.ts';
+import { keptInFilter } from '#operator/compile/upstreams/upstreams.ts';
+import { upstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { Pool } from '#proxy/filters/schemas.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { knativeIngress, publicRule } from '#test/support/fixtures/knative-manifests.ts';
 
@@ -28,6 +33,30 @@ const values: Record<SettingName, readonly [unknown, unknown]> = {
   bufferRequests: [false, true],
   compression: [{ minLength: 7 }, { minLength: 8 }],
   standby: [undefined, { service: { name: 'spare', port: 80 } }],
+};
+
+/** The same for the fields that only pools have. The tests of registries cover the fields that name a registry. */
+const poolValues: Record<
+  Exclude<keyof Pool, SettingName | 'serviceRegistry' | 'serviceName' | 'registries'>,
+  readonly [unknown, unknown]
+> = {
+  servers: [[{ url: 'http://a.test' }], [{ url: 'http://b.test' }]],
+  service: [{ name: 'app', port: 80 }, { name: 'spare', port: 80 }],
+  serverTags: [['a'], ['b']],
+  protocol: ['http1', 'http2'],
+  filter: [{ policy: 'random', permil: 7 }, { policy: 'random', permil: 8 }],
+  retryPolicy: ['', 'Retry'],
+  circuitBreakerPolicy: ['', 'CircuitBreaker'],
+  rateLimiterPolicy: ['', 'RateLimiter'],
+  timeLimiterPolicy: ['', 'TimeLimiter'],
+  memoryCache: [{ expiration: '7s' }, { expiration: '8s' }],
+  serverMaxBodySize: [7, 8],
+  useEnvProxy: [false, true],
+  serviceScheme: ['http', 'https'],
+  tlsVerify: [false, true],
+  spanName: ['a', 'b'],
+  proxyProtocol: ['v1', 'v2'],
+  setUpstreamHost: [false, true],
 };
 
 const web = (annotations = {}) => ingress('web', { rules: [hostRule('web', { '/': 'app' })] }, { annotations });
@@ -76,5 +105,27 @@ describe('every setting of a BackendPolicy', () => {
       return one === other;
     });
     expect(withoutEffect).toEqual(exceptions);
+  });
+});
+
+describe('every field of a pool', () => {
+  it.each(Object.entries(poolValues))('has an effect on the units: %s', (name, pair) => {
+    const resilience = ['Retry', 'CircuitBreaker', 'RateLimiter', 'TimeLimiter'].map((kind) => ({ name: kind, kind }));
+    const backend = name.startsWith('service') ? pool : { servers: [{ url: 'https://a.test' }] };
+    const [one, other] = pair.map((value) => {
+      const pools = [pool, { ...backend, filter: { policy: 'random', permil: 1 }, [name]: value }];
+      return contentsWith(object('Pipeline', 'p', { resilience, filters: [{ name: 'proxy', kind: 'Proxy', pools }] }), {});
+    });
+    expect(one).not.toEqual(other);
+  });
+
+  it('is named by code of the proxy, outside schemas, comments and lists of names', () => {
+    const files = globSync('proxy/{upstream,toolkit/pools,filters/proxy,runtime/worker}/**/*.ts');
+    const code = files
+      .filter((file) => !/(?:\.test|schema|pool-access)\.ts$/.test(file))
+      .map((file) => readFileSync(file, 'utf8').replaceAll(/\/\*\*[^]*?\*\/|\/\/ .*|'\w+'/g, ''));
+    const words = new Set(code.join().match(/\w+/g));
+    // The operator applies `serverTags`. The field only stays in the spec so that the hashes of units do not change.
+    expect([...keptInFilter, ...upstreamContent.keyof().options].filter((name) => !words.has(name))).toEqual(['serverTags']);
   });
 });

@@ -5,7 +5,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
-import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
+import { asHttp, backendPoolSchema, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
@@ -32,41 +32,18 @@ import { type StandbyPool, standbyPoolOf } from './standby.ts';
 import { reachOf, servicesAt } from '../tenancy/servers.ts';
 import type { FilterValues } from '../pipelines/values.ts';
 
+/** The fields of a pool that stay in the spec of its filter. */
+export const keptInFilter: readonly (keyof Pool)[] = ['serverTags', 'filter', 'failureCodes', 'memoryCache', 'compression', 'spanName'];
+
 /** Fields that move from the pool and from its filter to the upstream unit. */
-export const takenFromPool = [
-  'servers',
-  'service',
-  'serviceRegistry',
-  'serviceName',
-  'registries',
-  'protocol',
-  'loadBalance',
-  'healthCheck',
-  'outlierDetection',
-  'maxConcurrentRequests',
-  'connectTimeout',
-  'idleTimeout',
-  'bufferRequests',
-  'serviceScheme',
-  'tlsVerify',
-  'useEnvProxy',
-  'timeout',
-  'proxyProtocol',
-  'setUpstreamHost',
-  'serverMaxBodySize',
-  'retryPolicy',
-  'circuitBreakerPolicy',
-  'timeLimiterPolicy',
-  'rateLimiterPolicy',
-  'standby',
-];
-export const takenFromFilter = [
-  'mtls',
-  'maxIdleConns',
-  'maxIdleConnsPerHost',
-  'serverMaxBodySize',
-  'serverMaxHeaderFields',
-];
+export const takenFromPool: readonly string[] = backendPoolSchema.keyof().options.filter((name) => !keptInFilter.includes(name));
+export const takenFromFilter = Object.keys({
+  mtls: true,
+  maxIdleConns: true,
+  maxIdleConnsPerHost: true,
+  serverMaxBodySize: true,
+  serverMaxHeaderFields: true,
+} satisfies Record<keyof Connections, true>);
 
 type Server = UpstreamContent['servers'][number];
 
@@ -341,9 +318,7 @@ export function tlsOf(
   };
 }
 
-function connectionSettings(
-  pool: Pool,
-): Pick<UpstreamContent, 'maxConcurrent' | 'connectTimeout' | 'idleTimeout' | 'bufferRequests' | 'endpointScheme'> {
+function connectionSettings(pool: Pool): Partial<UpstreamContent> {
   const { maxConcurrentRequests: maxConcurrent, idleTimeout, serviceScheme: endpointScheme } = pool;
   const connectTimeout = pool.connectTimeout === undefined ? 0 : durationMs(pool.connectTimeout);
   return {

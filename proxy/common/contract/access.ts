@@ -36,11 +36,12 @@ export function group(presence: AccessRule, fields: AccessFields, pairing?: Pair
   return [presence, fields, pairing];
 }
 
-export function each(rule: AccessRule, ...fields: string[]): AccessFields {
-  return Object.fromEntries(fields.map((field) => [field, rule]));
+export function each<Field extends string>(rule: AccessRule, ...fields: Field[]): Record<NoInfer<Field>, AccessRule> {
+  // Type-safe because every field gets an entry.
+  return Object.fromEntries(fields.map((field) => [field, rule])) as Record<Field, AccessRule>;
 }
 
-export function harmless(...fields: string[]): AccessFields {
+export function harmless<Field extends string>(...fields: Field[]): Record<NoInfer<Field>, AccessRule> {
   return each(() => 'harmless', ...fields);
 }
 

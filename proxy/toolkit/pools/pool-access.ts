@@ -2,6 +2,7 @@
 // moves most pool fields and their policies into an upstream unit. Those are judged by `upstreamAccess`.
 
 import {
+  type Access,
   type AccessFields,
   type AccessRule,
   allowedNames,
@@ -17,10 +18,9 @@ import {
   weakerIfSet,
   weakerIfUnset,
 } from '#proxy/common/contract/access.ts';
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
-
-/** For fields that `upstreamAccess` judges. */
-const inUpstream = (...fields: string[]): AccessFields => each(noDirection, ...fields);
+import type { Pool } from './pool-schema.ts';
 
 /** For two fields that make up a rate. The same rate over a longer period allows larger bursts. */
 export function rateAccess(count: string, period: string): AccessFields {
@@ -52,9 +52,10 @@ export const poolAccess = {
   ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'maxConcurrentRequests', 'serverMaxBodySize'),
   ...harmless('retryPolicy', 'circuitBreakerPolicy', 'timeLimiterPolicy', 'failureCodes', 'compression', 'spanName'),
   ...harmless('bufferRequests', 'useEnvProxy', 'standby'),
-  ...inUpstream('rateLimiterPolicy', 'serviceScheme', 'tlsVerify'),
+  // `upstreamAccess` judges these fields.
+  ...each(noDirection, 'rateLimiterPolicy', 'serviceScheme', 'tlsVerify'),
   memoryCache: cacheAccess,
-};
+} satisfies Record<keyof Pool, Access>;
 
 export const tlsAccess = {
   ...each(noDirection, 'certBase64', 'keyBase64', 'serverName', 'rootCertBase64'),
@@ -93,4 +94,4 @@ export const upstreamAccess = {
     ...each(noDirection, 'ca', 'certificate', 'key', 'serverName'),
     subjectAltNames: tlsAccess.subjectAltNames,
   }),
-};
+} satisfies Record<keyof UpstreamContent, Access>;

@@ -5,18 +5,9 @@ import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/u
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 
-export type ConnectionSettings = Pick<
-  UpstreamContent,
-  | 'servers'
-  | 'protocol'
-  | 'keepsVersion'
-  | 'endpointScheme'
-  | 'tls'
-  | 'proxyProtocol'
-  | 'connectTimeout'
-  | 'maxIdleConns'
-  | 'maxIdleConnsPerHost'
->;
+const settingNames = ['servers','protocol','keepsVersion','endpointScheme','tls','proxyProtocol','connectTimeout','maxIdleConns','maxIdleConnsPerHost'] as const;
+
+export type ConnectionSettings = Pick<UpstreamContent, (typeof settingNames)[number]>;
 
 const withoutTls = { verify: true, ca: '', certificate: '', key: '' };
 
@@ -34,16 +25,15 @@ export function withSharedTls(content: UpstreamContent): UpstreamContent {
  * otherwise never agree.
  */
 export function effectiveSettings(content: UpstreamContent, endpoints: EndpointsContent | null): ConnectionSettings {
-  const { servers, keepsVersion, proxyProtocol, connectTimeout, maxIdleConns, maxIdleConnsPerHost } = content;
   let { protocol, endpointScheme, tls } = content;
   // Servers, and the addresses from a registry, each have a scheme and a protocol of their own.
-  if (endpoints !== null && endpoints.discovery === undefined && servers.length === 0) {
+  if (endpoints !== null && endpoints.discovery === undefined && content.servers.length === 0) {
     protocol ??= endpoints.protocol ?? 'http1';
     endpointScheme ??= endpoints.scheme;
     if (endpointScheme === 'http' && tls.mesh !== true) tls = withoutTls;
   }
-  const opening = { servers, protocol, keepsVersion, endpointScheme, tls, proxyProtocol, connectTimeout };
-  return internSettings(canonicalJson({ ...opening, maxIdleConns, maxIdleConnsPerHost }));
+  const configured = Object.fromEntries(settingNames.map((name) => [name, content[name]]));
+  return internSettings(canonicalJson({ ...configured, protocol, endpointScheme, tls }));
 }
 
 /** Whether effectiveSettings() gives the same result for both. */
