@@ -41,10 +41,16 @@ const poolValues: Record<
   readonly [unknown, unknown]
 > = {
   servers: [[{ url: 'http://a.test' }], [{ url: 'http://b.test' }]],
-  service: [{ name: 'app', port: 80 }, { name: 'spare', port: 80 }],
+  service: [
+    { name: 'app', port: 80 },
+    { name: 'spare', port: 80 },
+  ],
   serverTags: [['a'], ['b']],
   protocol: ['http1', 'http2'],
-  filter: [{ policy: 'random', permil: 7 }, { policy: 'random', permil: 8 }],
+  filter: [
+    { policy: 'random', permil: 7 },
+    { policy: 'random', permil: 8 },
+  ],
   retryPolicy: ['', 'Retry'],
   circuitBreakerPolicy: ['', 'CircuitBreaker'],
   rateLimiterPolicy: ['', 'RateLimiter'],
@@ -114,7 +120,10 @@ describe('every field of a pool', () => {
     const backend = name.startsWith('service') ? pool : { servers: [{ url: 'https://a.test' }] };
     const [one, other] = pair.map((value) => {
       const pools = [pool, { ...backend, filter: { policy: 'random', permil: 1 }, [name]: value }];
-      return contentsWith(object('Pipeline', 'p', { resilience, filters: [{ name: 'proxy', kind: 'Proxy', pools }] }), {});
+      return contentsWith(
+        object('Pipeline', 'p', { resilience, filters: [{ name: 'proxy', kind: 'Proxy', pools }] }),
+        {},
+      );
     });
     expect(one).not.toEqual(other);
   });
@@ -126,6 +135,8 @@ describe('every field of a pool', () => {
       .map((file) => readFileSync(file, 'utf8').replaceAll(/\/\*\*[^]*?\*\/|\/\/ .*|'\w+'/g, ''));
     const words = new Set(code.join().match(/\w+/g));
     // The operator applies `serverTags`. The field only stays in the spec so that the hashes of units do not change.
-    expect([...keptInFilter, ...upstreamContent.keyof().options].filter((name) => !words.has(name))).toEqual(['serverTags']);
+    expect([...keptInFilter, ...upstreamContent.keyof().options].filter((name) => !words.has(name))).toEqual([
+      'serverTags',
+    ]);
   });
 });

@@ -33,10 +33,19 @@ import { reachOf, servicesAt } from '../tenancy/servers.ts';
 import type { FilterValues } from '../pipelines/values.ts';
 
 /** The fields of a pool that stay in the spec of its filter. */
-export const keptInFilter: readonly (keyof Pool)[] = ['serverTags', 'filter', 'failureCodes', 'memoryCache', 'compression', 'spanName'];
+export const keptInFilter: readonly (keyof Pool)[] = [
+  'serverTags',
+  'filter',
+  'failureCodes',
+  'memoryCache',
+  'compression',
+  'spanName',
+];
 
 /** Fields that move from the pool and from its filter to the upstream unit. */
-export const takenFromPool: readonly string[] = backendPoolSchema.keyof().options.filter((name) => !keptInFilter.includes(name));
+export const takenFromPool: readonly string[] = backendPoolSchema
+  .keyof()
+  .options.filter((name) => !keptInFilter.includes(name));
 export const takenFromFilter = Object.keys({
   mtls: true,
   maxIdleConns: true,

@@ -22,7 +22,7 @@ import { preflightRoute } from '#proxy/router/preflight-route.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { closedRule, compileRule, type CompiledRule } from '#proxy/router/rule.ts';
 import { mayHaveHost, withoutShare } from './explain-routes.ts';
-import { isAcmeChallenge, isPlainChallenge } from '#proxy/runtime/request/request-rules.ts';
+import { isPlainChallenge, isReservedPath } from '#proxy/runtime/request/acme-challenges.ts';
 
 /** A unit as accepted from the operator or as returned by compile. */
 interface ReadUnit {
@@ -81,9 +81,7 @@ export function routeHead(
     const isClosed = (filters?.content.listenerFilters?.pipelines ?? null) === null;
     return { ...routed, refusal: isClosed ? 'RouteUnavailable' : routed.refusal, filters };
   }
-  // No encoding of the path of an ACME challenge reaches the rules of an HTTPServer.
-  if (isAcmeChallenge(match.text) && (match.owner?.content.semantics ?? 'longest') !== 'longest')
-    refusal = 'RouteUnavailable';
+  if (isReservedPath(match)) refusal = 'RouteUnavailable';
   return { match, refusal, solved, isPreflight: preflight !== null && !solved, filters: null };
 }
 

@@ -43,7 +43,7 @@ import {
 } from './dry-run.ts';
 import { certificateFinder } from './explain-certificate.ts';
 import { considerRoutes, maxLines, refusalTexts } from './explain-routes.ts';
-import { isAcmeChallenge } from '#proxy/runtime/request/request-rules.ts';
+import { isAcmeChallenge } from '#proxy/runtime/request/acme-challenges.ts';
 import { configuredServers } from '#proxy/upstream/connections/endpoint-servers.ts';
 import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
 import { poolShares } from './pool-shares.ts';

@@ -2,18 +2,51 @@
 // normalises the path, and removes the headers that only Envoy may set. Envoy does so before it routes. Here the first
 // route reveals that the rules apply, so a request that they have changed is routed again.
 
-import type { Edge } from '#proxy/pipeline/edge.ts';
+import { type Edge, prevailingEdge } from '#proxy/pipeline/edge.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { envoyForm } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { RouteMatch } from '#proxy/router/route-match.ts';
 import type { RequestRun } from './request-run.ts';
 
 const escapedSlash = /%2f|%5c/gi;
 
-/** Applies the rules to the head of the request, or responds. Returns the head to route again, or null if the route stands. */
-export function enterEdge(run: RequestRun, edge: Edge): RequestHead | null {
+/**
+ * Applies the rules of the matched route, if it has any, to the head of the request, or responds. Returns the head to route
+ * again, or null if the route stands. `before` is the owner's pipeline that runs first.
+ */
+export function enterRouteEdge(
+  run: RequestRun,
+  before: PipelineInstance | null | undefined,
+  { path, slot }: RouteMatch<PipelineInstance>,
+): RequestHead | null {
+  const ofListener = run.head.listenerFilters === undefined ? null : run.edge;
+  let edge = prevailingEdge(ofListener, before?.edge);
+  if (path?.through) for (const { current } of path.through) edge = prevailingEdge(edge, current?.edge);
+  return enterEdge(run, prevailingEdge(edge, slot?.current?.edge));
+}
+
+/** Like enterRouteEdge(), for the pipelines of a listener. */
+export function enterListenerEdge(
+  run: RequestRun,
+  pipelines: readonly { readonly current: PipelineInstance | null }[],
+): RequestHead | null {
+  return enterEdge(run, pipelines.map(({ current }) => current?.edge).reduce(prevailingEdge, null));
+}
+
+function enterEdge(run: RequestRun, edge: Edge | null): RequestHead | null {
+  if (edge === run.edge) return null;
+  const changed = edge === null ? null : applyRules(run, edge);
+  // After the filters of a listener, forwardedRequest() is not called again, and so cannot edit the headers.
+  if (run.filteredRequest !== null) edge?.editHeaders?.(run.head.headers);
+  run.edge = edge;
+  return changed;
+}
+
+function applyRules(run: RequestRun, edge: Edge): RequestHead | null {
   const { head } = run;
   const { target, headers } = head;
   if (edge.underscores === 'reject' && headers.names.some((name) => name.includes('_'))) {

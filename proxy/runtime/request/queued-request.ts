@@ -17,7 +17,7 @@ import type {
 import { grpcAnswer, isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
-import { isPlainChallenge } from './request-rules.ts';
+import { isPlainChallenge } from './acme-challenges.ts';
 
 /** What can happen to a queued request. These handlers of request.ts also create its record for the log and the metrics. */
 export interface RequestOutcomes {

@@ -1,18 +1,4 @@
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { isAmbiguous } from '#proxy/common/primitives/paths/path-readings.ts';
-import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
-
-export const acmePrefix = '/.well-known/acme-challenge/';
-
-/** RFC 8555 8.3. Only Ingresses answer challenges. `path` may be raw or decoded, with or without a query. */
-export function isAcmeChallenge(path: string): boolean {
-  return path.startsWith(acmePrefix);
-}
-
-/** Only a plain target gets the exceptions for challenges. Others may resolve elsewhere, as through `..`. */
-export function isPlainChallenge(target: string): boolean {
-  return isAcmeChallenge(target) && !isAmbiguous(rawPathOf(target));
-}
 
 /** For the gateway's own responses to OPTIONS, and to TRACE, which it refuses (RFC 9110 9.3.7, 9.3.8). */
 export function allowedMethods(): HeaderList {

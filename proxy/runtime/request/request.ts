@@ -7,37 +7,36 @@
 //
 // On a Gateway's listener with filters, the filters run once a route is found, and the request is then routed again.
 // So is a request that Envoy's rules have changed (envoy-edge.ts), or that a filter has handed over (rerouting.ts).
+// acme-challenges.ts has the exceptions for challenges and their solvers.
 // On a busy thread, a request first waits in the backlog (queued-request.ts), which may refuse it with 503.
 //
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
 
-import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, ExchangeHandler, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
-import { type Edge, prevailingEdge } from '#proxy/pipeline/edge.ts';
-import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
 import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
-import { hostOf } from '#proxy/router/hosts/host.ts';
 import { preflightRoute } from '#proxy/router/preflight-route.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { forwardedHost } from '#proxy/router/clients/forwarded.ts';
 import { realIp, statedAddress } from '#proxy/router/clients/real-ip.ts';
 import { newRequestId, requestIdOf } from '#proxy/router/clients/request-id.ts';
 import { applyRoute, laterRewrite } from '#proxy/router/apply.ts';
+import { challengeResponse, isAcmeChallenge, isPlainChallenge, isReservedPath } from './acme-challenges.ts';
 import { AttachedPipelines } from './attached-pipelines.ts';
-import { enterEdge } from './envoy-edge.ts';
+import { enterListenerEdge, enterRouteEdge } from './envoy-edge.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
 import { emptyResponse, internalError } from './own-response.ts';
 import { QueuedRequest, queueFor, type RequestOutcomes } from './queued-request.ts';
 import { RequestRun } from './request-run.ts';
 import { forwardedRequest, prepareRequest, schemeOf } from './request-head.ts';
-import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
+import { allowedMethods, maxForwards } from './request-rules.ts';
 import { maxReroutes, Rerouting } from './rerouting.ts';
 import { hasOtherClientPolicy, misdirected } from './misdirected.ts';
 
@@ -118,13 +117,14 @@ function serve(run: RequestRun, reusedMatch: Match): void {
   if (!run.answered) serveRoute(run, reusedMatch, isChallenge);
 }
 
-/** The request is routed by `head`, which differs from `run.head` if Envoy's rules have edited a copy of the headers. */
+/** The request is routed by `head`, which differs from `run.head` if envoy-edge.ts has edited a copy of the headers. */
 function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false, head = run.head): void {
   const match = findRoute(run, reusedMatch, isChallenge, head);
   if (match === null || match.owner === null) return;
   const before = pipelineOf(run.listener, match.owner.content.before);
-  const edge = edgeOf(run, before, match);
-  if (edge !== run.edge && !passEdge(run, edge, isChallenge)) return;
+  const changed = enterRouteEdge(run, before, match);
+  if (changed !== null) return routeAgain(run, isChallenge, changed);
+  if (run.isDecided) return;
   if (!isChallenge) redirectToHttps(run, match, before);
   if (run.isDecided) return;
   acquirePipelines(run, match, before);
@@ -134,24 +134,6 @@ function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false, he
   if (run.isDecided) return;
   const request = changeHead(run, match, before);
   if (request !== null) run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
-}
-
-/** The rules of Envoy that apply on the matched route, or null. */
-function edgeOf(run: RequestRun, before: Before, { path, slot }: Match): Edge | null {
-  const ofListener = run.head.listenerFilters === undefined ? null : run.edge;
-  let edge = prevailingEdge(ofListener, before?.edge);
-  if (path?.through) for (const { current } of path.through) edge = prevailingEdge(edge, current?.edge);
-  return prevailingEdge(edge, slot?.current?.edge);
-}
-
-/** Applies the rules of Envoy. Returns false if the request has got a response, or has been routed again. */
-function passEdge(run: RequestRun, edge: Edge | null, isChallenge: boolean): boolean {
-  const changed = edge === null ? null : enterEdge(run, edge);
-  // After the filters of a listener, forwardedRequest() is not called again, and so cannot edit the headers.
-  if (run.filteredRequest !== null) edge?.editHeaders?.(run.head.headers);
-  run.edge = edge;
-  if (changed !== null) routeAgain(run, isChallenge, changed);
-  return changed === null && !run.isDecided;
 }
 
 function mayReroute({ attached }: RequestRun, { slot }: Match): boolean {
@@ -166,11 +148,6 @@ function routeAgain(run: RequestRun, isChallenge: boolean, head: RequestHead): v
   if (++run.reroutes > maxReroutes)
     return run.refuse('FilterFailed', undefined, `the request was routed again ${maxReroutes} times`);
   guarded((_, match) => serveRoute(run, match, isChallenge, head), run, new RouteMatch<PipelineInstance>());
-}
-
-/** Null unless the request asks for a pending token of the operator's ACME client. Such a request is never shed. */
-function challengeResponse(listener: ListenerRuntime, { authority, target }: RequestHead): string | null {
-  return isPlainChallenge(target) ? (listener.challengeOf?.(hostOf(authority) ?? '', target) ?? null) : null;
 }
 
 function shedLoad(run: RequestRun): void {
@@ -190,17 +167,14 @@ function shed(run: RequestRun, what: ShedRequest, detail: string): void {
   run.refuse('Overloaded', HeaderList.of(['Retry-After', '1']), detail);
 }
 
-/** Refuses what no route may serve, and answers `OPTIONS *` and the challenges of the operator's ACME client. */
-function answerWithoutRoute(run: RequestRun, answer: string | null): void {
+/** Refuses what no route may serve, answers `OPTIONS *`, and sends `answer` if there is one. */
+function answerWithoutRoute(run: RequestRun, answer: PipelineResponse | null): void {
   const { listener, exchange, method, target } = run;
   if (method === 'TRACE') return run.refuse('MethodNotAllowed', allowedMethods());
   if (method === 'CONNECT' && !isForwarded(listener, exchange, run.realIp)) return run.refuse('MethodNotImplemented');
   if (target === '*') return run.respondEmpty(204, allowedMethods());
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
-  if (answer !== null) {
-    const response = emptyResponse(200, HeaderList.of(['Content-Type', 'text/plain']));
-    return run.respondEarly({ ...response, body: new BufferBody(Buffer.from(answer)) }, []);
-  }
+  if (answer !== null) run.respondEarly(answer, []);
 }
 
 /**
@@ -210,7 +184,6 @@ function answerWithoutRoute(run: RequestRun, answer: string | null): void {
 function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean, head: RequestHead): Match | null {
   const { listener, exchange } = run;
   const { method, target } = head;
-  // A solver is an Ingress that answers ACME challenges, such as that of cert-manager.
   const solver = isChallenge ? listener.hosts.chooseSolver(head, run.realIp, ordinary) : null;
   const solved = solver !== null;
   const owner = solved ? solver : listener.hosts.choose(head.destination ?? head.authority);
@@ -270,8 +243,9 @@ function startListenerFilters(
   const names = owner?.content.listenerFilters?.pipelines ?? null;
   if (names === null) return run.refuse('RouteUnavailable');
   const through = names.map((each) => listener.slot(each) ?? { name: each, current: null });
-  const edge = through.map(({ current }) => current?.edge).reduce(prevailingEdge, null);
-  if (edge !== run.edge && !passEdge(run, edge, isChallenge)) return;
+  const changed = enterListenerEdge(run, through);
+  if (changed !== null) return routeAgain(run, isChallenge, changed);
+  if (run.isDecided) return;
   const sent = { ...exchange.head, headers: exchange.head.headers.clone() };
   const rerouting = prepareRerouting(run, sent);
   const request = forwardedRequest(exchange, run, listener.port);
@@ -315,13 +289,10 @@ function restartIfEdited(run: RequestRun, rerouting: Rerouting): boolean {
 
 /** Sends the router's refusal, if any, for a request whose host has an owner. */
 function refuseForOwner(run: RequestRun, match: Match, refusal: ProxyErrorCode | null): void {
-  const content = match.owner?.content;
-  // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
-  const challenge = run.exchange.head.destination === undefined && isAcmeChallenge(match.text);
-  if (challenge && content?.semantics !== 'longest') return run.refuse('RouteUnavailable');
+  if (run.exchange.head.destination === undefined && isReservedPath(match)) return run.refuse('RouteUnavailable');
   if (refusal === 'IpDenied') return run.refuse(refusal);
   if (refusal === null) return;
-  const before = pipelineOf(run.listener, content?.before ?? null);
+  const before = pipelineOf(run.listener, match.owner?.content.before ?? null);
   run.respondEarly({ code: refusal, detail: refusal === 'BadRequest' ? aboveRootMessage : '' }, [before]);
 }
 

@@ -5,7 +5,7 @@ import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { validationCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
-import { acmePrefix } from '../request/request-rules.ts';
+import { acmePrefix } from '../request/acme-challenges.ts';
 import type { Staged } from './staged.ts';
 
 export class Challenges {

@@ -5,7 +5,17 @@ import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/u
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 
-const settingNames = ['servers','protocol','keepsVersion','endpointScheme','tls','proxyProtocol','connectTimeout','maxIdleConns','maxIdleConnsPerHost'] as const;
+const settingNames = [
+  'servers',
+  'protocol',
+  'keepsVersion',
+  'endpointScheme',
+  'tls',
+  'proxyProtocol',
+  'connectTimeout',
+  'maxIdleConns',
+  'maxIdleConnsPerHost',
+] as const;
 
 export type ConnectionSettings = Pick<UpstreamContent, (typeof settingNames)[number]>;
 
