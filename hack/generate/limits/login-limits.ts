@@ -68,9 +68,9 @@ export const loginRows = [
   ],
   [
     'wait of a valid session for its token refresh',
-    `${time(patienceMs.validTokens)}, or ${time(patienceMs.expiredTokens)} if only \`sessionDuration\` keeps it valid`,
+    `${time(patienceMs.forwardedTokens)} for tokens that servers get. Otherwise ${time(patienceMs.validTokens)}, or ${time(patienceMs.expiredTokens)} if only \`sessionDuration\` keeps it valid`,
     'none',
-    'the request passes with the former tokens',
+    'the request passes with the former tokens or claims',
   ],
   [
     'age of an OIDCAdaptor session',

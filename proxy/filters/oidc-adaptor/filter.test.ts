@@ -71,7 +71,9 @@ describe('a user without a session', () => {
     };
     const again = await comeBack(await browser.ask('/orders'), false);
     expect(statusOf(await comeBack(again, false))).toEqual(['oidcFiltered', 403]);
-    expect(locationOf(await comeBack(await comeBack(await browser.ask('/orders'), false), true))).toBe(`${site}/`);
+    expect(locationOf(await comeBack(await comeBack(await browser.ask('/orders'), false), true))).toBe(
+      `${site}/orders`,
+    );
     expect(statusOf(await browser.get('/'))).toEqual(passed);
   });
 

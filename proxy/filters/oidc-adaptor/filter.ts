@@ -6,6 +6,7 @@ import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { pause } from '#proxy/common/process/clock.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { Claims } from '#proxy/pipeline/claims.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
@@ -30,11 +31,11 @@ import { LoginRefused } from './provider-requests.ts';
 import { openProvider, type Provider } from './provider.ts';
 import { compilePublicPaths } from './public-paths.ts';
 import { RefreshTable, refreshTableKey, refreshTableWords } from './refresh-table.ts';
-import { Refreshes, type RefreshOutcome, type SessionWithCookies } from './refreshes.ts';
+import { patienceMs, Refreshes, type RefreshOutcome, type SessionWithCookies } from './refreshes.ts';
 import { domainOf, keyFieldsOf, oidcAdaptorSchema, type OidcSpec, ownHeaders } from './schema.ts';
 import { CookieSeal } from './sealed-cookies.ts';
 import { SessionCookies } from './session-cookies.ts';
-import { isDue, type Session } from './session.ts';
+import { dueRefreshOf, type RefreshKind, type Session } from './session.ts';
 import { Site } from './site.ts';
 import { claimsWithOldToken, idClaimsOf } from './user-claims.ts';
 
@@ -119,7 +120,8 @@ class OidcAdaptor implements FilterInstance<Result> {
       now: () => scope.now(),
       timer: (ms, run) => scope.timer(ms, run),
       keep: (session) => this.keep(session),
-      refresh: (session) => this.askForRefresh(session),
+      forwardsTokens: spec.forwardTokens !== false,
+      refresh: (session, kind, waitEnded) => this.askForRefresh(session, kind, waitEnded),
     });
   }
 
@@ -131,11 +133,14 @@ class OidcAdaptor implements FilterInstance<Result> {
     const user = found !== null && Date.now() < found.endsAt ? found : null;
     if (targetAt(this.spec.logoutPath, ctx, request) !== null) return this.logOut(ctx, found);
     const answer = answerIn(targetAt(this.site.callbackPath, ctx, request));
-    if (answer !== null) return this.flow.finish(ctx, answer, user?.session ?? null);
+    if (answer !== null && this.flow.isOwnCallback(ctx, answer))
+      return this.flow.finish(ctx, answer, user?.session ?? null);
     if (this.isPublic(ctx.sentTarget)) return this.passAsPublic(ctx);
     ctx.login.revokeWaiver(this.scope.id);
     if (user === null) return this.flow.begin(ctx);
-    return isDue(user.session) ? this.refresh(ctx, request, user.session) : this.pass(ctx, request, user);
+    return dueRefreshOf(user.session) !== null
+      ? this.refresh(ctx, request, user.session)
+      : this.pass(ctx, request, user);
   }
 
   private removeOwnFields(ctx: RequestContext, request: PipelineRequest): void {
@@ -175,7 +180,7 @@ class OidcAdaptor implements FilterInstance<Result> {
   }
 
   private async refresh(ctx: RequestContext, request: PipelineRequest, former: Session): Promise<Result> {
-    const { site, logouts } = this;
+    const { site, logouts, scope } = this;
     const [login, origin] = [this.loginIdOf(former), site.originOf(ctx)];
     if (logouts?.has(login) === true) return this.flow.begin(ctx);
     let newCookies: readonly string[] = [];
@@ -183,23 +188,35 @@ class OidcAdaptor implements FilterInstance<Result> {
       if (newCookies.length > 0 && logouts?.has(login) !== true) site.setCookies(headers, newCookies, origin);
     });
     let session = former;
-    // The second round is for an outcome that has waited so long for the browser that it needs a refresh itself.
-    for (let round = 0; round < 2 && isDue(session); round++) {
-      const { outcome: running, waitEnded } = this.refreshes.of(session);
+    const userInfoDeadline = scope.now() + patienceMs.validTokens;
+    // An outcome may have waited so long for the browser that it needs a refresh itself, and may then lack UserInfo.
+    for (let round = 0; round < 3; round++) {
+      const kind = dueRefreshOf(session);
+      if (kind === null || (kind === 'tokens' && round === 2)) break;
+      const { outcome: running, waitEnded } = this.refreshes.of(session, kind);
       // The response may still carry the cookies if this request stops waiting for them.
       void running.then((result) => (newCookies = typeof result === 'object' ? result.cookies : newCookies));
-      const early = await Promise.race([running, waitEnded]);
+      const ownWait = kind === 'userInfo' ? [pause(scope, Math.max(0, userInfoDeadline - scope.now()))] : [];
+      const early = await Promise.race([running, waitEnded, ...ownWait]);
       const outcome = early ?? (Date.now() < session.until ? 'unavailable' : await running);
       if (typeof outcome === 'object') session = outcome.session;
-      else if (Date.now() < session.until) break;
+      else if (Date.now() < session.until && (kind === 'tokens' || outcome === 'unavailable')) break;
       else return outcome === 'refused' ? this.flow.begin(ctx) : this.flow.refuseForOutage(ctx);
     }
     return this.pass(ctx, request, this.userOf(session));
   }
 
-  private async askForRefresh(former: Session): Promise<RefreshOutcome> {
+  private async askForRefresh(
+    former: Session,
+    kind: RefreshKind,
+    waitEnded: Promise<null> | null,
+  ): Promise<RefreshOutcome> {
     try {
-      const kept = this.keep(await this.provider.refresh(former));
+      if (kind === 'userInfo') {
+        const session = await this.provider.refreshUserInfo(former);
+        return session.pendingUserInfo === undefined ? (this.keep(session) ?? 'refused') : 'unavailable';
+      }
+      const kept = this.keep(await this.provider.refresh(former, waitEnded));
       this.scope.count(kept === null ? 'refresh_failed' : 'refreshed');
       return kept ?? 'refused';
     } catch (error) {

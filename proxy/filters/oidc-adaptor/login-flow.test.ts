@@ -43,7 +43,7 @@ describe('the way back', () => {
     expect((await browser.get('/')).result).toBe('');
   });
 
-  it('is not given to another browser, which is not logged in either', async () => {
+  it('works without the cookies of the start, by a new login that does not use the code', async () => {
     const [ada, eve] = [await open(), await open()];
     const started = await ada.get('/secret-page');
     expect(locationOf(started)).not.toContain('secret');
@@ -51,7 +51,27 @@ describe('the way back', () => {
     login.asked.length = 0;
     const retry = await eve.get(await answerTo(started));
     expect(login.asked).not.toContain('/token');
-    expect(locationOf(await eve.get(await answerTo(retry)))).toBe(`${site}/`);
+    expect(locationOf(await eve.get(await answerTo(retry)))).toBe(`${site}/secret-page`);
+  });
+
+  it('works without the cookies of the start for a user with a session, who stays the same user', async () => {
+    const [ada, eve] = [await open(), await open()];
+    await ada.logIn();
+    const answer = await login.logIn(locationOf(await eve.get('//other.test/7')), 'eve');
+    login.asked.length = 0;
+    expect(locationOf(await ada.get(answer))).toBe(`${site}//other.test/7`);
+    expect(login.asked).toEqual([]);
+  });
+
+  it('ends on a page with a link if the browser keeps no cookies', async () => {
+    const browser = await open();
+    let run = await browser.get('/pages/7');
+    for (const status of [302, 403]) {
+      browser.cookies.clear();
+      run = await browser.get(await answerTo(run), page);
+      expect(run.response?.status).toBe(status);
+    }
+    expect(run.text).toContain(`href="${site}/pages/7"`);
   });
 
   it('outlasts an hour on the login page, whose code is not used', async () => {
@@ -177,6 +197,16 @@ describe('cookieDomain', () => {
       expect(cookie).toMatch(/; Domain=shop\.test; HttpOnly; SameSite=Lax; Secure$/);
     const { ctx } = await browser.get('/jobs', {}, at('ci.shop.test'));
     expect(ctx.request?.headers.get('x-origin-request-url')).toBe('https://ci.shop.test/jobs');
+  });
+
+  it("leaves a tool's own callback to the tool, behind the login", async () => {
+    const [browser, target] = [await open({ cookieDomain: 'shop.test' }), '/callback?code=4f2a&state=77c1'];
+    const started = await browser.get(target, {}, at('ci.shop.test'));
+    // A load balancer has changed the host of the login's callback.
+    const back = await browser.get(await answerTo(started), {}, at('inner.shop.test'));
+    expect(locationOf(back)).toBe(`https://ci.shop.test${target}`);
+    expect((await browser.get(target, {}, at('ci.shop.test'))).result).toBe('');
+    expect((await browser.get(target, {}, at('Shop.test:443'))).result).toBe('oidcFiltered');
   });
 
   it.each(['evil.test', 'evilshop.test', 'shop.test.evil.test', 'shop.test@evil.test', 'evil.test#.shop.test'])(

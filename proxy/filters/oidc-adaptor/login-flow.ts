@@ -107,17 +107,27 @@ export class LoginFlow {
     return this.refuse(ctx, this.failures.unavailable, this.deps.site.wayBackOf(ctx));
   }
 
+  /**
+   * A tool on another host of `cookieDomain` may have its own OAuth callback at the same path. This filter's own `state`
+   * counts on every host, because a load balancer may have changed the host.
+   */
+  isOwnCallback(ctx: RequestContext, query: URLSearchParams): boolean {
+    const { site, pending } = this.deps;
+    return site.isCallbackHost(ctx) || pending.wayBackIn(query.get('state') ?? '') !== null;
+  }
+
   /** Handles the provider's response in the query of the callback. */
   finish(ctx: RequestContext, query: URLSearchParams, session: Session | null): Filtered | Promise<Filtered> {
     const { scope, pending } = this.deps;
     const [state, error] = [query.get('state') ?? '', query.get('error')];
     const login = pending.find(ctx.login.cookies, state);
     const isLoggedIn = session !== null && (login === null || Date.now() < session.until);
-    const callback = { state, target: login?.target ?? '/', isLoggedIn };
+    const callback = { state, target: login?.target ?? pending.wayBackIn(state) ?? '/', isLoggedIn };
     // The user has reloaded the page of a failed login.
     if (login?.until === 0 && !isLoggedIn) return this.begin(ctx, login.target);
     if (login === null || Date.now() >= login.until) {
-      // The login page was open for too long, or comes from a bookmark or another browser. Its code is never used.
+      // The login page was open for too long, or comes from a bookmark or another browser. Or the login began over plain
+      // HTTP, where browsers drop `Secure` cookies. Its code is never used.
       if (isLoggedIn || error !== null || !isFirstAttempt(state))
         return this.fail(ctx, callback, this.failures.unknownLogin);
       ctx.addTag('the login cookie is missing or expired; starting a new login');

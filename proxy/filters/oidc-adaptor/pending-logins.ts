@@ -92,6 +92,11 @@ export class PendingLogins {
     return { ...login, target, hasCookie: stored !== null };
   }
 
+  /** The way back of a login that this filter began, in whichever browser. Null for any other `state`. */
+  wayBackIn(state: string): string | null {
+    return this.openState(state)?.target ?? null;
+  }
+
   /** Deletes the cookies that only this login needed. */
   end(cookies: readonly Cookie[], state: string): string[] {
     const long = this.longTarget(cookies, state) === null ? [] : partNames(`${this.base}-target`);
@@ -126,11 +131,19 @@ export class PendingLogins {
   }
 
   private inState(cookies: readonly Cookie[], state: string): Login | null {
+    const opened = this.openState(state);
+    if (opened === null || valueOf(cookies, `${this.base}-browser-${opened.browser}`) === '') return null;
+    return this.loginOf(state, opened.target, opened.until);
+  }
+
+  private openState(state: string): { browser: string; target: string; until: number } | null {
     const opened = this.seal.open('state', state.slice(1).replace(retrySuffix, ''));
     if (opened === null) return null;
-    if (valueOf(cookies, `${this.base}-browser-${opened.toString('base64url', 0, idBytes)}`) === '') return null;
-    const target = inflateRawSync(opened.subarray(headBytes)).toString();
-    return this.loginOf(state, target, opened.readUIntBE(idBytes, headBytes - idBytes));
+    return {
+      browser: opened.toString('base64url', 0, idBytes),
+      target: inflateRawSync(opened.subarray(headBytes)).toString(),
+      until: opened.readUIntBE(idBytes, headBytes - idBytes),
+    };
   }
 
   private longTarget(cookies: readonly Cookie[], state: string): string | null {

@@ -12,7 +12,13 @@ import { type Login, restartingState } from './pending-logins.ts';
 import { LoginRefused, ProviderRequests, timeoutMs, unwrapped } from './provider-requests.ts';
 import type { OidcSpec } from './schema.ts';
 import type { Session } from './session.ts';
-import { claimsWithNewToken, claimsWithOldToken, idClaimsOf, type UserInfo } from './user-claims.ts';
+import {
+  claimsWithNewToken,
+  claimsWithOldToken,
+  idClaimsOf,
+  type SessionClaims,
+  type UserInfo,
+} from './user-claims.ts';
 
 /** How often the discovery document is fetched. */
 export const discoveryMs = 600_000;
@@ -29,8 +35,10 @@ export interface Provider {
   loginPage(login: Login, redirectURI: string): string | null;
   /** Exchanges the code in the query for tokens. Rejects with LoginRefused, unless the provider is silent. */
   session(query: URLSearchParams, login: Login, redirectURI: string): Promise<Session>;
-  /** Rejects like `session`. */
-  refresh(session: Session): Promise<Session>;
+  /** Rejects like `session`. If `waitEnded` resolves before UserInfo responds, the result has `pendingUserInfo`. */
+  refresh(session: Session, waitEnded: Promise<null> | null): Promise<Session>;
+  /** For a session with `pendingUserInfo`. The result still has that field if UserInfo must be asked again. */
+  refreshUserInfo(session: Session): Promise<Session>;
   /** The provider's logout page, or else `postLogoutRedirectURI`. Null if there is neither. */
   logoutPage(idToken: string, redirectURI: string): string | null;
 }
@@ -49,6 +57,8 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
   const scopes = spec.scopes ?? (spec.discovery === undefined ? ['user'] : ['openid', 'profile', 'email']);
   const isOpenId = scopes.includes('openid');
   const [limited, limitedUserInfo] = [limiter(), limiter()];
+  /** The running UserInfo requests that their refresh no longer waits for, by access token. */
+  const lateUserInfo = new Map<string, Promise<UserInfo>>();
   const userInfoTrouble = scope.trouble(
     spec.discovery ?? spec.userinfoEndpoint ?? '',
     'the UserInfo request failed; the login continues without its claims',
@@ -94,13 +104,17 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     );
     const { id_token: idToken = '' } = tokens;
     const session = { accessToken: accessTokenOf(tokens), idToken, ...lifetimeOf(issued(tokens), spec) };
-    if (idToken !== '') return { ...session, ...claimsWithNewToken(idToken, await userInfoOf(session)) };
+    if (idToken !== '') {
+      const pendingUserInfo = { isMissing: true, hasNewIdToken: true };
+      const early = { ...session, ...claimsWithNewToken(idToken, 'unavailable'), pendingUserInfo };
+      return withUserInfo(early, await userInfoOf(session));
+    }
     // Without an ID token, nothing else identifies the user, so a failure here fails the login.
     const info = await limitedUserInfo(() => askWho(session.accessToken));
     return { ...session, ...claimsWithOldToken({ idToken, userInfo: '' }, info) };
   }
 
-  async function refresh(former: Session): Promise<Session> {
+  async function refresh(former: Session, waitEnded: Promise<null> | null): Promise<Session> {
     const tokens = await limited(() => client.refreshTokenGrant(configuration(), former.refresh?.token ?? ''));
     const newToken = former.idToken === '' ? undefined : tokens.id_token;
     // OpenID Connect Core 12.2.
@@ -111,12 +125,17 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
       idToken: newToken ?? former.idToken,
       ...lifetimeOf(issued(tokens), spec, former),
     };
-    const info = await userInfoOf(session);
-    // Without an ID token, a session that loses these claims would go on without a user until its next refresh.
-    if (session.idToken === '' && info === 'absent') throw new LoginRefused('UserInfo refuses the refreshed token');
-    const claims =
-      newToken === undefined ? claimsWithOldToken(former, info) : claimsWithNewToken(newToken, info, former);
-    return { ...session, ...claims };
+    const pending = { isMissing: former.pendingUserInfo?.isMissing === true, hasNewIdToken: newToken !== undefined };
+    const claims = claimsAfter(former, newToken, 'unavailable');
+    const early = { ...session, ...claims, pendingUserInfo: pending };
+    const asked = userInfoOf(session);
+    // Former claims are only carried over once. Otherwise a user could keep a lost group by keeping such cookies.
+    const mustWait = waitEnded === null || former.pendingUserInfo?.isMissing === false;
+    const info = await (mustWait ? asked : Promise.race([asked, waitEnded]));
+    if (info !== null) return withUserInfo(early, info);
+    lateUserInfo.set(session.accessToken, asked);
+    void asked.then(() => lateUserInfo.delete(session.accessToken));
+    return early;
   }
 
   /** For providers without ID tokens, whose responses need not have a subject. */
@@ -187,7 +206,22 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     logoutPage,
     session: exchange,
     refresh,
+    refreshUserInfo: async (session) =>
+      withUserInfo(session, await (lateUserInfo.get(session.accessToken) ?? userInfoOf(session))),
   };
+}
+
+/** Completes a session that has `pendingUserInfo`. */
+function withUserInfo(early: Session, info: UserInfo): Session {
+  const { pendingUserInfo: pending, ...session } = early;
+  if (info === 'unavailable') return pending?.isMissing === true ? early : session;
+  // Without an ID token, a session that loses these claims would go on without a user until its next refresh.
+  if (session.idToken === '' && info === 'absent') throw new LoginRefused('UserInfo refuses the refreshed token');
+  return { ...session, ...claimsAfter(session, pending?.hasNewIdToken === true ? session.idToken : undefined, info) };
+}
+
+function claimsAfter(former: Session, newIdToken: string | undefined, info: UserInfo): SessionClaims {
+  return newIdToken === undefined ? claimsWithOldToken(former, info) : claimsWithNewToken(newIdToken, info, former);
 }
 
 /** Bounds concurrent requests, and translates their errors. */

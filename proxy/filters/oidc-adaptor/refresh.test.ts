@@ -26,6 +26,8 @@ async function loggedIn(spec: object = {}): Promise<LoginBrowser> {
 }
 
 const tokenOf = ({ ctx }: FilterRun): string | undefined => ctx.request?.headers.get('x-access-token');
+const groupsOf = ({ ctx }: FilterRun): unknown => ctx.verifiedClaims?.values['groups'];
+const userInfoCount = (): number => login.asked.filter((path) => path === '/me').length;
 const refreshCount = (): number => login.asked.filter((path) => path === '/token').length;
 
 describe('a session with a refresh token', () => {
@@ -129,19 +131,19 @@ describe('maxSessionDuration', () => {
 });
 
 describe('a provider that is slow to refresh', () => {
-  /** Holds the responses of the token endpoint until the returned function is called. */
-  function holdTokens(): () => void {
+  /** Holds the responses of an endpoint until the returned function is called. */
+  function hold(path: string): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
-    login.deviations.set('/token', (_, next) => promise.then(next));
+    login.deviations.set(path, (_, next) => promise.then(next));
     return resolve;
   }
 
   it.each([
-    { spec: {}, due: 9.9, waitMs: 500 },
-    { spec: { sessionDuration: '8h' }, due: 11, waitMs: 1500 },
+    { spec: {}, due: 9.9, waitMs: 5000 },
+    { spec: { sessionDuration: '8h' }, due: 11, waitMs: 5000 },
   ])('delays a valid session once, by $waitMs ms, and its tokens are not lost', async ({ spec, due, waitMs }) => {
     const browser = await loggedIn(spec);
-    const [old, release] = [tokenOf(await browser.get('/')), holdTokens()];
+    const [old, release] = [tokenOf(await browser.get('/')), hold('/token')];
     minutes = due;
     const waiting = browser.get('/');
     await expect.poll(refreshCount).toBe(1);
@@ -159,9 +161,75 @@ describe('a provider that is slow to refresh', () => {
     expect(browser.respond(await browser.get('/')).has('set-cookie')).toBe(false);
   });
 
+  it.each([
+    { spec: {}, due: 9.9, waitMs: 500 },
+    { spec: { sessionDuration: '8h' }, due: 11, waitMs: 1500 },
+  ])('delays a session by only $waitMs ms if servers get no tokens', async ({ spec, due, waitMs }) => {
+    const browser = await loggedIn({ ...spec, forwardTokens: false });
+    hold('/token');
+    minutes = due;
+    const waiting = browser.get('/');
+    await expect.poll(refreshCount).toBe(1);
+    browser.deps.clock.advance(waitMs);
+    expect((await waiting).result).toBe('');
+  });
+
+  it.each(['/token', '/jwks', '/me'])('at %s does not make servers get the former token', async (path) => {
+    const browser = await loggedIn();
+    const [old, release] = [tokenOf(await browser.get('/')), hold(path)];
+    minutes = 9.9;
+    browser.deps.clock.advance(minutes * 60_000);
+    const waiting = browser.get('/');
+    await expect.poll(() => login.asked).toContain(path);
+    browser.deps.clock.advance(path === '/token' ? 4900 : 500);
+    if (path === '/token') release();
+    expect([old, undefined]).not.toContain(tokenOf(await waiting));
+  });
+
+  /** Returns a browser whose cookies have new tokens, but the former groups. */
+  async function refreshedBeforeUserInfo(): Promise<{ browser: LoginBrowser; release: () => void }> {
+    login.groups = { userinfo: ['admins'] };
+    const [browser, release] = [await loggedIn(), hold('/me')];
+    login.groups = { userinfo: ['staff'] };
+    minutes = 9.9;
+    const waiting = browser.get('/');
+    await expect.poll(userInfoCount).toBe(1);
+    browser.deps.clock.advance(500);
+    browser.respond(await waiting);
+    expect(groupsOf(await waiting)).toEqual(['admins']);
+    return { browser, release };
+  }
+
+  it('still takes a group away once UserInfo has responded', async () => {
+    const { browser, release } = await refreshedBeforeUserInfo();
+    release();
+    expect(groupsOf(await browser.get('/'))).toEqual(['staff']);
+    expect(login.asked.filter((path) => path !== '/jwks')).toEqual(['/token', '/me']);
+  });
+
+  it('does not carry former groups through a second refresh', async () => {
+    const { browser, release } = await refreshedBeforeUserInfo();
+    minutes = 19.8;
+    const waiting = browser.get('/');
+    await expect.poll(userInfoCount).toBe(2);
+    browser.deps.clock.advance(1000);
+    release();
+    expect(groupsOf(await waiting)).toEqual(['staff']);
+  });
+
+  it('is not awaited in a known outage', async () => {
+    const browser = await loggedIn();
+    login.fail('/token', 502);
+    minutes = 9.9;
+    const old = tokenOf(await browser.get('/'));
+    hold('/token');
+    browser.deps.clock.advance(6000);
+    expect(tokenOf(await browser.get('/'))).toBe(old);
+  });
+
   it('is awaited by a session whose tokens have expired', async () => {
     const browser = await loggedIn();
-    const release = holdTokens();
+    const release = hold('/token');
     minutes = 11;
     const waiting = browser.get('/');
     await expect.poll(refreshCount).toBe(1);
@@ -171,9 +239,37 @@ describe('a provider that is slow to refresh', () => {
   });
 });
 
-describe('the claims after a refresh', () => {
-  const groupsOf = ({ ctx }: FilterRun): unknown => ctx.verifiedClaims?.values['groups'];
+describe('a login during an outage of UserInfo', () => {
+  it.each([true, false])('gets its groups seconds after the outage; refresh token: %s', async (hasRefreshToken) => {
+    login.issuesRefreshTokens = hasRefreshToken;
+    login.groups = { userinfo: ['admins'] };
+    login.fail('/me', 503);
+    const browser = await loggedIn();
+    for (let request = 0; request < 3; request++) expect((await browser.get('/')).result).toBe('');
+    login.deviations.clear();
+    browser.deps.clock.advance(5000);
+    browser.respond(await browser.get('/'));
+    browser.deps.clock.advance(120_000);
+    expect(groupsOf(await browser.get('/'))).toEqual(['admins']);
+    expect(login.asked).toEqual(['/me', '/me']);
+  });
 
+  it('does not retry right after the retry of another session has failed', async () => {
+    login.fail('/me', 503);
+    const [browser, other] = [await loggedIn(), await loggedIn()];
+    await browser.get('/');
+    browser.cookies.set(...other.sessionCookie);
+    expect({ result: (await browser.get('/')).result, calls: userInfoCount() }).toEqual({ result: '', calls: 1 });
+  });
+
+  it('does not retry after a refusal', async () => {
+    login.fail('/me', 403);
+    await (await loggedIn()).get('/');
+    expect(login.asked).toEqual([]);
+  });
+});
+
+describe('the claims after a refresh', () => {
   it('come from UserInfo if there is no new ID token', async () => {
     login.groups = { id_token: ['staff', 'admins'], userinfo: ['staff', 'admins'] };
     const browser = await loggedIn();

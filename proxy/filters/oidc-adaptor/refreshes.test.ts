@@ -46,12 +46,13 @@ function startProxy(leader: Leader = withoutLeader, clock = new FakeClock(), sta
       seal: new CookieSeal('secret', owner),
       ...time,
       keep,
+      forwardsTokens: true,
       refresh() {
         state.calls++;
         return Promise.resolve(outcome);
       },
     });
-    return { of: (session: Session) => refreshes.of(session).outcome };
+    return { of: (session: Session) => refreshes.of(session, 'tokens').outcome };
   };
   return { state, clock, thread };
 }

@@ -12,7 +12,7 @@ import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.
 import type { FleetRefreshes, RefreshRecord } from './fleet-refreshes.ts';
 import { leaseMs, type RefreshTable, rememberMs } from './refresh-table.ts';
 import type { CookieSeal } from './sealed-cookies.ts';
-import { packSession, refreshAheadMs, type Session, unpackSession } from './session.ts';
+import { packSession, refreshAheadMs, type RefreshKind, type Session, unpackSession } from './session.ts';
 
 /** A session and its `Set-Cookie` values. */
 export interface SessionWithCookies {
@@ -38,8 +38,9 @@ export interface RefreshDeps {
   /** Monotonic milliseconds, the same in all threads. */
   readonly now: () => number;
   readonly timer: Timer;
-  /** Asks the provider. It must not reject. */
-  readonly refresh: (session: Session) => Promise<RefreshOutcome>;
+  readonly forwardsTokens: boolean;
+  /** Asks the provider. It must not reject. Once `waitEnded` resolves, new tokens no longer wait for UserInfo. */
+  readonly refresh: (session: Session, kind: RefreshKind, waitEnded: Promise<null> | null) => Promise<RefreshOutcome>;
   /** Makes the cookies for a session that another thread or proxy has refreshed. */
   readonly keep: (session: Session) => SessionWithCookies | null;
 }
@@ -52,42 +53,60 @@ interface Entry extends Refresh {
 /**
  * How long a valid session waits for its refresh. Without any wait, the response would usually leave before the new cookies
  * exist. With `sessionDuration`, a valid session may have expired tokens, which servers may refuse, so it waits longer.
+ * Tokens that servers get are awaited longest, because some providers revoke the former token as soon as they refresh it.
  */
-export const patienceMs = { validTokens: 500, expiredTokens: 1500 };
+export const patienceMs = { validTokens: 500, expiredTokens: 1500, forwardedTokens: 5000 };
 /** After a failure of the provider, valid sessions do not wait at all for this long. */
 const outageMs = 15_000;
 const pollMs = 10;
 const retryMs = 5000;
+/** After a failed retry of UserInfo, the other sessions pause too, so that many users do not flood a failing provider. */
+const userInfoPauseMs = 1000;
+const postponed: Refresh = { outcome: Promise.resolve('unavailable'), waitEnded: Promise.resolve(null) };
 /** Limit on the total length of the old tokens. An outcome uses a few times as much memory. */
 const maxCharacters = 1024 * 1024;
 
 export class Refreshes {
   private readonly entries = new RecentTexts<Entry>(maxCharacters);
   private readonly deps: RefreshDeps;
-  private outageUntil = -Infinity;
+  private readonly outageUntil = { tokens: -Infinity, userInfo: -Infinity };
+  private nextUserInfoRetryAt = -Infinity;
 
   constructor(deps: RefreshDeps) {
     this.deps = deps;
   }
 
-  of(session: Session): Refresh {
-    const { seal, now } = this.deps;
-    const key = JSON.stringify([session.refresh?.at, session.refresh?.token, session.accessToken]);
+  of(session: Session, kind: RefreshKind): Refresh {
+    const { seal, now, refresh, forwardsTokens } = this.deps;
+    // Proxies of all releases must derive the same key for a refresh of the tokens.
+    const key = JSON.stringify([
+      kind === 'tokens' ? session.refresh?.at : kind,
+      session.refresh?.token,
+      session.accessToken,
+    ]);
     const known = this.entries.get(key);
     if (known !== undefined && (known.until === null || !hasExpired(known.until, now()))) return known;
-    const hasValidTokens = Date.now() < (session.refresh?.at ?? 0) + refreshAheadMs;
+    const isRetry = kind === 'userInfo' && session.pendingUserInfo?.isMissing === true;
+    if (isRetry && now() < this.nextUserInfoRetryAt) return postponed;
+    const [startedAt, isValid, isOutage] = [now(), Date.now() < session.until, now() < this.outageUntil[kind]];
+    const hasValidTokens = Date.now() < (session.refresh?.at ?? Infinity) + refreshAheadMs;
     const usualMs = hasValidTokens ? patienceMs.validTokens : patienceMs.expiredTokens;
-    const waitMs = now() < this.outageUntil ? 0 : usualMs;
+    const usualWait = pause(this.deps, usualMs).then(() => null);
+    const needsNewTokens = kind === 'tokens' && forwardsTokens && isValid;
     const shared = this.onceInProxy(
-      session,
+      () => refresh(session, kind, needsNewTokens ? usualWait : null),
       sha256(seal.mark + key),
-      Date.now() < session.until ? now() + waitMs : Infinity,
+      isValid ? startedAt + (isOutage ? 0 : usualMs) : Infinity,
     );
+    const waitMs = needsNewTokens ? patienceMs.forwardedTokens : usualMs;
     const entry: Entry = {
-      waitEnded: pause(this.deps, waitMs).then(() => null),
+      waitEnded: pause(this.deps, isOutage ? 0 : waitMs).then(() => null),
       until: null,
       outcome: shared.then(({ outcome, until }) => {
-        this.outageUntil = outcome === 'unavailable' ? now() + outageMs : -Infinity;
+        // A UserInfo endpoint that fails at once is worth waiting for, so that the first reload after its recovery works.
+        const endsWaits = outcome === 'unavailable' && (kind === 'tokens' || now() >= startedAt + usualMs);
+        this.outageUntil[kind] = endsWaits ? now() + outageMs : -Infinity;
+        if (isRetry && outcome === 'unavailable') this.nextUserInfoRetryAt = now() + userInfoPauseMs;
         if (outcome !== 'refused') entry.until = until;
         return outcome;
       }),
@@ -96,9 +115,9 @@ export class Refreshes {
     return entry;
   }
 
-  /** After the monotonic time `awaitedUntil`, no request waits for the outcome. */
+  /** After the monotonic time `awaitedUntil`, the requests may have stopped waiting for the outcome. */
   private async onceInProxy(
-    session: Session,
+    ask: () => Promise<RefreshOutcome>,
     digest: Buffer,
     awaitedUntil: number,
   ): Promise<{ outcome: RefreshOutcome; until: Expiry }> {
@@ -112,25 +131,25 @@ export class Refreshes {
       const outcome = this.open(digest, found.result);
       if (outcome !== null) return { outcome, until: found.until };
     }
-    const { outcome, record, ms } = await this.onceInFleet(session, digest, awaitedUntil);
+    const { outcome, record, ms } = await this.onceInFleet(ask, digest, awaitedUntil);
     const until = expiryIn(ms, now());
     table.finish(digest, record, until);
     return { outcome, until };
   }
 
   private async onceInFleet(
-    session: Session,
+    ask: () => Promise<RefreshOutcome>,
     digest: Buffer,
     awaitedUntil: number,
   ): Promise<RefreshRecord & { outcome: RefreshOutcome }> {
-    const { fleet, namespace, seal, refresh, now } = this.deps;
+    const { fleet, namespace, seal, now } = this.deps;
     const subject = { namespace, digest: digest.toString('base64url') };
     const found = await fleet.claim(subject);
     if (typeof found === 'object') {
       const outcome = this.open(digest, found.record);
       if (outcome !== null) return { ...found, outcome };
     }
-    const outcome = await fleet.holdLease(subject, refresh(session));
+    const outcome = await fleet.holdLease(subject, ask());
     const record = seal.seal(purposeOf(digest), typeof outcome === 'string' ? outcome : packSession(outcome.session));
     const ms = rememberedFor(outcome, now() >= awaitedUntil);
     // Without the lease, a refusal may only mean that another proxy has used the refresh token first.

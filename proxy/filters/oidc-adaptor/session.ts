@@ -17,6 +17,15 @@ export interface Session {
   readonly until: number;
   /** The tokens are refreshed by the first request between `at` and `until`. */
   readonly refresh?: { readonly token: string; readonly at: number; readonly until: number };
+  /** Set until UserInfo has responded for these tokens. Proxies before 0.9 ignore this field. */
+  readonly pendingUserInfo?: PendingUserInfo | undefined;
+}
+
+export interface PendingUserInfo {
+  /** UserInfo has failed ever since the login, so the session has none of its claims. Otherwise it has the former ones. */
+  readonly isMissing: boolean;
+  /** The ID token came with the current access token, so its claims win over those of UserInfo. */
+  readonly hasNewIdToken: boolean;
 }
 
 /** Refreshing early keeps a token from expiring on its way to the server. */
@@ -27,8 +36,13 @@ export function endOf({ until, refresh }: Session): number {
   return Math.max(until, refresh?.until ?? 0);
 }
 
-export function isDue({ refresh }: Session): boolean {
-  return refresh !== undefined && Date.now() >= refresh.at;
+/** A refresh of the `tokens` also asks UserInfo. */
+export type RefreshKind = 'tokens' | 'userInfo';
+
+/** What the provider must be asked for now, if anything. */
+export function dueRefreshOf({ refresh, pendingUserInfo }: Session): RefreshKind | null {
+  if (refresh !== undefined && Date.now() >= refresh.at) return 'tokens';
+  return pendingUserInfo === undefined ? null : 'userInfo';
 }
 
 /** The parts of a JSON Web Token with its payload decoded, or any other token as it is. */

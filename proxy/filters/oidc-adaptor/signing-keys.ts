@@ -2,7 +2,7 @@
 // a minute, while some providers sign with a new key at once.
 
 import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
-import { type Clock, pause } from '#proxy/common/process/clock.ts';
+import { type Clock, pause, resultWithin } from '#proxy/common/process/clock.ts';
 import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import { JwtKeyError, keysOfSet, withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
 import { signedPayload } from '#proxy/toolkit/credentials/jwt/token.ts';
@@ -11,6 +11,8 @@ import { jsonObjectIn } from '#proxy/toolkit/credentials/oauth-client.ts';
 export const keySetMs = 300_000;
 /** The shortest time between two fetches. */
 export const keySetPauseMs = 5000;
+/** How long new tokens wait for the renewal of a key set that has their key. The former tokens may be revoked already. */
+const renewalWaitMs = 500;
 
 interface KeySet {
   readonly url: string;
@@ -39,12 +41,9 @@ export class SigningKeys {
     const waitMs = known === null ? 0 : Math.max(0, this.fetchedAt + keySetPauseMs - clock.now());
     if (usable !== null && waitMs > 0) return usable.keys;
     this.fetching ??= this.fetch(url, waitMs).finally(() => (this.fetching = null));
-    try {
-      return (await this.fetching).keys;
-    } catch (error) {
-      if (usable === null) throw error;
-      return usable.keys;
-    }
+    if (usable === null) return (await this.fetching).keys;
+    const fetched = this.fetching.catch(() => null);
+    return ((await resultWithin(renewalWaitMs, fetched, (ms, run) => clock.timer(ms, run))) ?? usable).keys;
   }
 
   private async fetch(url: string, waitMs: number): Promise<KeySet> {

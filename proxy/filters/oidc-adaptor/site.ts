@@ -29,6 +29,10 @@ export class Site {
     return this.domain === '' ? this.fixed.origin : `${this.fixed.protocol}//${sentAuthority}`;
   }
 
+  isCallbackHost({ sentAuthority }: RequestContext): boolean {
+    return this.fixed === null || this.domain === '' || hostName(sentAuthority) === hostName(this.fixed.hostname);
+  }
+
   /** Clients choose the host, but the provider only accepts registered URLs. */
   redirectOf(ctx: RequestContext): string {
     return this.fixed === null ? (URL.parse(this.redirectURI, this.originOf(ctx))?.href ?? '') : this.redirectURI;
