@@ -5,7 +5,7 @@ import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { type CallEnd, grpcCode, grpcStatusIn } from '#proxy/protocols/exchange/outcome.ts';
+import { type CallEnd, type CallOutcome, grpcCode, grpcStatusIn, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import type { Deadline, DeadlineQueue } from './resilience/deadlines.ts';
 import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 
@@ -28,6 +28,11 @@ export function serverGrpcStatus(fields: HeaderList, request: UpstreamRequest, c
   const status = grpcStatusIn(fields);
   if (status !== grpcCode.deadlineExceeded || request.deadline === undefined) return status;
   return request.deadline - clock.now() < deadlineMarginMs ? grpcCode.cancelled : status;
+}
+
+/** The outcome of a call by the failure codes of its pool. */
+export function outcomeIn({ outliers, retry }: UpstreamContent, end: CallEnd): CallOutcome {
+  return outcomeOf(end, (outliers ?? retry)?.codes);
 }
 
 /** Describes a call that an error has ended. */

@@ -1,4 +1,5 @@
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { CallEnd } from '#proxy/protocols/exchange/outcome.ts';
 import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Selector } from './balancing/selector.ts';
@@ -6,6 +7,7 @@ import type { Target } from './connections/target.ts';
 import type { AwaitedCalls } from './health/awaited.ts';
 import type { FailureTally } from './health/failure-tally.ts';
 import type { SilentEndpoints } from './health/silent.ts';
+import type { PoolTrouble } from './health/trouble.ts';
 import type { DeadlineQueue } from './resilience/deadlines.ts';
 import type { UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
@@ -34,6 +36,10 @@ export interface CallOwner {
   readonly callsSidecars: boolean;
   readonly keepsVersion: boolean;
   readonly selector: Selector | null;
+  /** Null unless the pool has retries or a selector. */
+  readonly trouble: PoolTrouble | null;
+  /** Reports how a call has ended at an endpoint. `call` is the number that `trouble` gave the call. */
+  ended(call: number, endpoint: string, end: CallEnd): void;
   readonly failures: FailureTally | null;
   /** Null = its endpoints are never withdrawn. */
   readonly awaited: AwaitedCalls | null;
@@ -44,6 +50,8 @@ export interface CallOwner {
   readonly silent: SilentEndpoints;
   /** Moves the other calls that are connecting to the endpoint. */
   timedOut(endpoint: string): void;
+  /** Probes the pool's endpoints together, so that a request need not wait for each before it goes to the standby. */
+  probeAll(): void;
   /** The number of calls in progress that have the head of their response. Each call counts itself. */
   established: number;
   /** Called once per call, after it has released everything. */

@@ -59,6 +59,8 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   private mayBeReceived = false;
   /** The endpoint was withdrawn and has sent nothing since. */
   private abandoned = false;
+  /** The call's number in `owner.trouble`. */
+  private serial = 0;
   private informed = 0;
   /** The whole request has been sent to the origin. */
   private taken = false;
@@ -112,6 +114,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     const { target, owner } = this;
     this.deadlines?.add(this);
     owner.awaited?.add(this);
+    if (owner.trouble !== null) this.serial = owner.trouble.nextCall();
     this.addLoad(1);
     this.address = target.pools.length === 1 ? 0 : target.next(0, owner.now(), owner.silent);
     this.takeConnection();
@@ -205,8 +208,8 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     if (this.owner.silent.some) this.owner.silent.answered(this.endpoint);
     this.releaseBody(null);
     if (this.hasIdleTimeout(head, body)) this.owner.stalls?.add(this);
-    this.owner.selector?.responded(this.target, this.request, head.headers);
     if (this.request.body !== null || this.owner.usesOutcomes) this.readGrpcStatus(head, body);
+    this.owner.selector?.responded(this.target, this.request, head);
     if (this.awaitedTrailers === null) this.countEnd(head);
     if (head.status === 101 && this.owner.limitsStreams) head.hasIdleTimeout = true;
     this.callbacks.head(head, body);
@@ -234,8 +237,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   private redelivers(): boolean {
     const { exchange, request } = this;
     if (!this.owner.callsSidecars || !this.canResendBody()) return false;
-    const connector = this.ensureConnector();
-    if (!connector.hasAttemptsLeft || !connector.switchEndpoint()) return false;
+    if (!this.ensureConnector().skipRefusingSidecar()) return false;
     this.countFailure(undelivered);
     this.discarded++;
     this.exchange = null;
@@ -343,14 +345,14 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
 
   private countEnd(end: CallEnd): void {
     this.owner.failures?.ended(this.owner.name, this.endpoint, end);
-    this.owner.selector?.ended(this.endpoint, end);
+    this.owner.ended(this.serial, this.endpoint, end);
   }
 
   countFailure(error: ProxyError): void {
     const end = endByError(this, this.request, error);
     if (outcomeOf(end) !== 'failed') return;
     this.owner.failures?.failed(this.owner.name, this.endpoint, error);
-    this.owner.selector?.ended(this.endpoint, end);
+    this.owner.ended(this.serial, this.endpoint, end);
   }
 
   private addLoad(change: number): void {

@@ -10,7 +10,7 @@ import type { CallOwner } from './call-owner.ts';
 import type { ConnectionWaiter, OriginConnection, Pool } from './connections/pool.ts';
 import type { Target } from './connections/target.ts';
 import type { Withdrawal } from './health/awaited.ts';
-import { isUnanswered } from './health/silent.ts';
+import { deadConnectMs, isUnanswered } from './health/silent.ts';
 import type { UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
 /** What a connector needs from its call. */
@@ -37,20 +37,24 @@ export interface ConnectingCall {
   fail(error: ProxyError): void;
 }
 
-/** Maximum number of addresses that a call tries to connect to. */
-const maxConnects = 4;
+/** A call gives up after this many attempts that failed slowly, or at addresses that were already known to fail. */
+const maxCostlyFailures = 4;
+/** Limits all failed attempts of a call. A refusal costs little, and later calls learn from it. */
+const maxFailures = 32;
 /** How long a connection, with its TLS handshake, may take over an unproven address family before the other one is tried. */
 const otherFamilyAfterMs = 1000;
 /** A connection attempt that is still unanswered after this time suggests another address, as in RFC 8305 5. */
 const slowConnectMs = 250;
-/** No working server takes this long to connect, even if one packet is lost. */
-const deadConnectMs = 2000;
+/** An attempt that its client gives up sooner than this is no reason for a probe. */
+const briefConnectMs = 20;
 
 export class Connector implements ConnectionWaiter {
   private readonly call: ConnectingCall;
   private cancelAttempt: (() => void) | null = null;
   private attemptBeganAt = 0;
   private attempts = 0;
+  private failures = 0;
+  private costlyFailures = 0;
   /** A bit for each address of the current target that has failed. */
   private tried = 0;
   /** The endpoints that have failed in this call. */
@@ -62,11 +66,6 @@ export class Connector implements ConnectionWaiter {
 
   get isConnecting(): boolean {
     return this.cancelAttempt !== null;
-  }
-
-  /** Whether the call may try another endpoint after the current one. */
-  get hasAttemptsLeft(): boolean {
-    return (this.refused?.size ?? 0) + 1 < maxConnects;
   }
 
   /** Connects to the call's current address. */
@@ -96,17 +95,22 @@ export class Connector implements ConnectionWaiter {
     const { target, owner } = call;
     this.cancelAttempt = null;
     const now = owner.now();
-    target.refused(call.address, now);
+    const hasAttemptsLeft = this.recordFailure(error.code === 'ConnectFailed' && now - this.attemptBeganAt < slowConnectMs);
     // The server has not failed if its other address family may still work.
     const isUnproven = target.isUnproven(call.address);
     if (!isUnproven) call.countFailure(error);
     if (isUnanswered(error)) this.markSilent(now);
-    const continues = this.attempts < maxConnects && this.switchEndpoint();
+    const continues = hasAttemptsLeft && this.switchEndpoint() && !this.prefersStandby();
     const triesOtherFamily = continues && call.target === target && this.changesFamily();
     if (isUnproven && !triesOtherFamily) call.countFailure(error);
     if (!continues) return call.fail(error);
     if (!triesOtherFamily) call.noteAttempt(error);
     this.connect();
+  }
+
+  /** Moves the call away from a sidecar whose application refuses connections. False if the call cannot move. */
+  skipRefusingSidecar(): boolean {
+    return this.recordFailure(true) && this.switchEndpoint();
   }
 
   /** Gives up the running attempt, and goes on as if the attempt had failed. */
@@ -142,6 +146,21 @@ export class Connector implements ConnectionWaiter {
     return true;
   }
 
+  /** Records that the current address has failed, and returns whether the call may try another. */
+  private recordFailure(wasQuick: boolean): boolean {
+    const { target, address, owner } = this.call;
+    const now = owner.now();
+    if (!wasQuick || target.hasRefused(address, now)) this.costlyFailures++;
+    target.refused(address, now);
+    return ++this.failures < maxFailures && this.costlyFailures < maxCostlyFailures;
+  }
+
+  /** A silent endpoint is only chosen if no other is left, and is not worth waiting for if a standby can serve. */
+  private prefersStandby(): boolean {
+    const { callbacks, owner, target, address } = this.call;
+    return callbacks.hasStandby === true && owner.silent.isDown(target.pools[address]?.endpoint ?? '', owner.now());
+  }
+
   /** The slow address is not ruled out, so the call can return to it if the other family fails. */
   private tryOtherFamily(): void {
     const { target, owner, address } = this.call;
@@ -165,6 +184,7 @@ export class Connector implements ConnectionWaiter {
     pool?.doubt?.(now);
     owner.silent.avoid(endpoint, now, target.isProxied);
     owner.timedOut(endpoint);
+    if (this.call.callbacks.hasStandby === true) owner.probeAll();
   }
 
   /** If all timeouts, ours or the clients', are shorter than the connect timeout, only this reveals a silent endpoint. */
@@ -174,7 +194,12 @@ export class Connector implements ConnectionWaiter {
     const waited = now - this.attemptBeganAt;
     const isSlow = waited >= slowConnectMs;
     const isTimeout = cause.code === 'UpstreamTimeout';
-    if (isSlow && isTimeout) this.markSilent(now);
-    else if (isSlow || isTimeout) owner.silent.avoid(endpoint, now, target.isProxied, waited < deadConnectMs);
+    if (isSlow && isTimeout) return this.markSilent(now);
+    if (isSlow || isTimeout) owner.silent.avoid(endpoint, now, target.isProxied, waited < deadConnectMs);
+    if (waited < briefConnectMs) return;
+    const { hasStandby } = this.call.callbacks;
+    owner.silent.verify(endpoint, target, () => {
+      if (hasStandby === true) owner.probeAll();
+    });
   }
 }

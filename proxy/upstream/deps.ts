@@ -12,7 +12,7 @@ import type { IdleConnections } from './connections/idle.ts';
 import type { MeshClient } from './connections/mesh-client.ts';
 import type { SharedCounters } from './resilience/policies.ts';
 import { idleTimeoutMs } from './connections/pool.ts';
-import { SilentEndpoints } from './health/silent.ts';
+import { deadConnectMs, SilentEndpoints } from './health/silent.ts';
 import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { ClientTargets } from './connections/relayed-pool.ts';
 import type { Ejection, Outliers } from './health/outliers.ts';
@@ -50,6 +50,8 @@ export interface UpstreamDeps extends Clock, SidecarUpstreams {
   readonly withdrawnMs?: number;
   readonly locality?: Locality;
   readonly thread?: number;
+  /** The number of data threads. Default: 1. */
+  readonly threads?: number;
   readonly onEjected?: (upstream: string, ejection: Ejection) => void;
   /** Without it, failures are not counted by server. */
   readonly onFailures?: (failures: readonly ServerFailures[]) => void;
@@ -85,7 +87,7 @@ export function createQueues(deps: UpstreamDeps): UpstreamQueues {
     idle: new DeadlineQueue(idleTimeoutMs, deps),
     streams: new DeadlineQueue(establishedStreamMs, deps),
     byLength: new WeakValueMap(),
-    silent: new SilentEndpoints(connect),
+    silent: new SilentEndpoints({ ...connect, shortDeadlines: new DeadlineQueue(deadConnectMs, deps) }),
     outliers: new WeakValueMap(),
     failures: deps.onFailures === undefined ? null : new FailureTally(deps, deps.onFailures),
   };

@@ -9,6 +9,7 @@ import type { BodyBuffer } from './buffering/body-space.ts';
 import type { PoolRate } from './resilience/pool-rate.ts';
 import { shedCall } from './resilience/shedding.ts';
 import { isSessionCookie } from './balancing/persistent-sessions.ts';
+import { endpointsOf } from './balancing/target-lists.ts';
 import { isOwnCookie } from './balancing/sticky.ts';
 import {
   noCall,
@@ -31,6 +32,8 @@ export class UpstreamSlot implements Upstream {
   private watchers: Set<() => void> | null = null;
   /** The last request that went to the standby although the pool had ready servers. */
   private lastMove: { readonly at: number; readonly cause: ProxyError } | null = null;
+  /** The healthy endpoints at the last change. Null unless the pool has a circuit breaker. */
+  private healthyEndpoints: ReadonlySet<string> | null = null;
 
   constructor(name: string) {
     this.name = name;
@@ -59,7 +62,15 @@ export class UpstreamSlot implements Upstream {
 
   /** Called when its servers may have changed. */
   changed(): void {
+    this.reportArrivalsToBreaker();
     if (this.watchers !== null) for (const fn of this.watchers) fn();
+  }
+
+  private reportArrivalsToBreaker(): void {
+    const { current, healthyEndpoints: before } = this;
+    this.healthyEndpoints = current?.content.breaker === undefined ? null : endpointsOf(current.healthy);
+    if (before === null || this.healthyEndpoints?.isSubsetOf(before) !== false) return;
+    current?.policies?.breaker?.serverArrived(current.policies.shared.now());
   }
 
   ownsCookie(pair: string): boolean {
@@ -79,7 +90,7 @@ export class UpstreamSlot implements Upstream {
     const { content, selector } = this.current ?? {};
     if (content?.persistence === undefined && content?.isInSplit !== true) return;
     const target = selector?.pick(request, { client }) ?? null;
-    if (target !== null) selector?.responded(target, request, response);
+    if (target !== null) selector?.responded(target, request, { status: 200, headers: response });
   }
 
   movedToStandby(cause: ProxyError): void {
@@ -136,6 +147,6 @@ export class UpstreamSlot implements Upstream {
 
 const noServers: readonly string[] = [];
 
-function hasReadyServer({ readyServers, usable }: UpstreamInstance): boolean {
-  return readyServers.length > 0 && usable.length > 0;
+function hasReadyServer({ readyServers, healthy }: UpstreamInstance): boolean {
+  return readyServers.length > 0 && healthy.length > 0;
 }

@@ -6,13 +6,15 @@
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { CallEnd } from '#proxy/protocols/exchange/outcome.ts';
 import { asksUpgrade } from '#proxy/protocols/http/client-exchange.ts';
 import { joinedPath } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { answerHeadLimits, answerLimits, type ParserLimits } from '#proxy/protocols/http/limits.ts';
-import { idsOf } from './balancing/target-lists.ts';
-import { isExempt } from './call-end.ts';
+import { endpointsOf, idsOf } from './balancing/target-lists.ts';
+import { isExempt, outcomeIn } from './call-end.ts';
 import { Outliers } from './health/outliers.ts';
+import { PoolTrouble } from './health/trouble.ts';
 import { AwaitedCalls } from './health/awaited.ts';
 import { type Balancer, createBalancer } from './balancing/balancer.ts';
 import { Call } from './call.ts';
@@ -91,11 +93,12 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   balancer: Balancer<Target>;
   /** If there is one, it is also the balancer. */
   selector: Selector | null;
+  trouble: PoolTrouble | null = null;
   private concurrency: Concurrency | null;
   /** Null until a client logs in. */
   logins: Logins | null = null;
   /** Null if the pool has no policies. */
-  private readonly policies: Policies | null;
+  readonly policies: Policies | null;
   /** Null until a request may be repeated. */
   private budgetOfRetries: RetryBudget | null = null;
   active = 0;
@@ -117,7 +120,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const { idleTimeout } = content;
     if (idleTimeout === undefined) this.stalls = this.queues.stalls;
     else this.stalls = idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / checksUntilStalled, deps);
-    this.awaited = content.endpoints === null && content.outliers === undefined ? null : new AwaitedCalls();
+    this.awaited = (content.endpoints ?? content.outliers ?? content.hasStandby) === undefined ? null : new AwaitedCalls();
     this.selector = needsSelector(content) ? new Selector(name, content, deps) : null;
     this.pools = new PoolSet(content, deps, this.queues, deps.clientTargetsOf?.(name) ?? null);
     this.balancer = createBalancer(content.balancer, [], { random: () => deps.random(), position: 0 });
@@ -169,6 +172,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   get usable(): readonly Target[] {
     return this.selector?.usable ?? this.targets;
+  }
+
+  get healthy(): readonly Target[] {
+    return this.selector?.healthy ?? this.targets;
   }
 
   deadlinesOf(request: UpstreamRequest): DeadlineQueue | null {
@@ -265,10 +272,30 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (this.targets.length > 1) this.awaited?.endpointSilent(endpoint);
   }
 
-  /** All servers are terminating or do not answer, so they are only worth a try if there is no standby. */
+  probeAll(): void {
+    if (this.disposed) return;
+    for (const target of this.usable) {
+ for (const { endpoint } of target.pools) this.silent.verify(endpoint, target, () => this.timedOut(endpoint));
+}
+  }
+
+  ended(call: number, endpoint: string, end: CallEnd): void {
+    this.trouble?.ended(call, endpoint, outcomeIn(this.content, end), this);
+    this.selector?.ended(endpoint, end);
+  }
+
+  get waitingInProxy(): number {
+    return (this.active - this.established) * (this.deps.threads ?? 1);
+  }
+
+  isTroubleCommon(endpoint: string): boolean {
+    return this.trouble?.isCommon(endpoint, endpointsOf(this.usable)) === true;
+  }
+
+  /** All servers are terminating, unhealthy or silent, so they are only worth a try if there is no standby. */
   private get isDown(): boolean {
     const { silent } = this;
-    if (onlyTerminating(this.content, this.endpoints)) return true;
+    if (onlyTerminating(this.content, this.endpoints) || this.healthy.length === 0) return true;
     return (
       silent.some &&
       this.usable.every(({ pools }) => pools.every(({ endpoint }) => silent.isDown(endpoint, this.now())))
@@ -358,6 +385,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (this.selector !== null && previous.selector !== null) previous.isClosed = true;
     if (this.selector !== null) this.selector = previous.selector ?? this.selector;
     this.budgetOfRetries = previous.budgetOfRetries;
+    this.trouble &&= previous.trouble ?? this.trouble;
     this.concurrency &&= previous.concurrency?.changeTo(this.concurrency, this.deps.thread) ?? this.concurrency;
     // The first rebuild creates the pools that this version needs, so that the previous version's can replace them.
     this.rebuild();
@@ -415,8 +443,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** The rules of a route share their ejections if they have the same settings. */
   private get outliers(): Outliers {
     const { outliers, routeBackend = this.name } = this.content;
-    if (outliers === undefined) return new Outliers();
-    return this.queues.outliers.getOrInsert(`${routeBackend} ${JSON.stringify(outliers)}`, () => new Outliers());
+    if (outliers === undefined) return new Outliers(this.trouble ?? undefined);
+    return this.queues.outliers.getOrInsert(`${routeBackend} ${JSON.stringify(outliers)}`, () => new Outliers()) ;
   }
 
   /** Takes the current targets from the pool set, and builds the balancer for them. */
@@ -436,6 +464,9 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       this.balancer = selector.update({ content, targets: this.targets, byClient, awaited, outliers: this.outliers });
     else if (byClient) this.balancer = createClientAffinity(this.targets);
     else this.balancer = createBalancer(content.balancer, this.targets, { random: () => this.deps.random(), position });
+    this.trouble = selector?.trouble ?? this.trouble ?? (content.retry === undefined ? null : new PoolTrouble());
+    // A version that is not live yet has no targets, and must not make the other rules of its route forget theirs.
+    if (this.trouble?.some === true && targets.length > 0) this.trouble.retain(endpointsOf(targets));
   }
 }
 

@@ -176,6 +176,7 @@ function assemblePlane(
       ...(start.withdrawnIdle === undefined ? {} : { withdrawnMs: start.withdrawnIdle }),
       locality: { nodeName: start.nodeName, zone: start.zone },
       thread: start.index,
+      threads: start.count ?? 1,
       onEjected: (upstream, ejection) => answer({ type: 'ejected', upstream, ejection }),
       onFailures: (failures) => answer({ type: 'failures', failures }),
       onStalled: () => addToCell(series.thread, threadCell.stalledAnswers),

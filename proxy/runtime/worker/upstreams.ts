@@ -153,7 +153,9 @@ export class Upstreams {
     for (const upstream of news.upstreams) {
       if (news.unhealthy.length === 0) this.unhealthy.delete(upstream);
       else this.unhealthy.set(upstream, news.unhealthy);
-      this.slots.find(upstream)?.current?.selector?.setUnhealthy(news.unhealthy);
+      const slot = this.slots.find(upstream);
+      slot?.current?.selector?.setUnhealthy(news.unhealthy);
+      slot?.changed();
     }
   }
 

@@ -30,6 +30,8 @@ export interface BalancerOptions<T = BalancerTarget> {
   readonly position: number;
   /** The requests of this thread in progress at a target, for `leastRequest`. */
   readonly activeAt?: (target: T) => number;
+  /** For `leastRequest`: the target's low load is no sign of spare capacity, so it takes no other target's turn. */
+  readonly isLimitedToTurn?: (target: T) => boolean;
 }
 
 export type BalancerPolicy = keyof typeof balancers;
@@ -160,6 +162,10 @@ function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], opt
         const rival = rivals[(start + i) % rivals.length] as T;
         const load = loadOf(rival);
         if (load >= lowest || passed?.has(rival) === true) continue;
+        if (options.isLimitedToTurn?.(rival) === true) {
+          best ??= rival;
+          continue;
+        }
         best = rival;
         lowest = load;
       }

@@ -20,18 +20,21 @@ interface Candidates {
   readonly deps: Pick<UpstreamDeps, 'random'>;
 }
 
-/** How many targets one attempt considers at most, while it skips silent and unsuitable ones. */
+/** How many targets one attempt takes from the balancer, and then at random, while it looks for a good one. */
 const maxPicks = 16;
+const maxRandomPicks = 128;
+
+/** Lower is better. Another refusal only costs a round trip, whereas a silent target costs a timeout. */
+const rank = { good: 0, refusing: 1, silent: 2, unfit: 3 } as const;
 
 export function pickTarget(
   upstream: Candidates,
   request: UpstreamRequest,
   callbacks: UpstreamCallbacks,
 ): Target | null {
-  const { silent } = upstream;
-  return silent.some
-    ? pickResponsive(upstream, request, callbacks, () => true)
-    : upstream.balancer.pick(request, callbacks);
+  if (!upstream.silent.some) return upstream.balancer.pick(request, callbacks);
+  const now = upstream.now();
+  return pickBest(upstream, request, callbacks, (target) => (isSilent(upstream, target, now) ? rank.silent : rank.good));
 }
 
 /** Picks a target with an endpoint that is not among the `refused`. */
@@ -44,35 +47,53 @@ export function pickAnother(
   const upgrade = asksUpgrade(request);
   const fits = ({ pools, upgrades }: Target): boolean =>
     (upgrades || !upgrade) && pools.some(({ endpoint }) => !refused.has(endpoint));
-  // A random choice may miss the only remaining target.
-  const left = (): Target | undefined => upstream.usable.find((target) => target.weight !== 0 && fits(target));
-  const target = pickResponsive(upstream, request, callbacks, fits) ?? left() ?? null;
+  const now = upstream.now();
+  const target = pickBest(upstream, request, callbacks, (candidate) => {
+    if (!fits(candidate)) return rank.unfit;
+    if (isSilent(upstream, candidate, now)) return rank.silent;
+    return candidate.pools.every((_, index) => candidate.hasRefused(index, now)) ? rank.refusing : rank.good;
+  });
   if (target === null) return null;
   const client = upstream.logins?.clientOf(request) ?? null;
   return client === null && !logsIn(request.headers) ? target : logIn(upstream, request, client, target);
 }
 
-/** Picks a target that `fits`. A silent target is picked only if there is no other. */
-function pickResponsive(
+/** Picks a target of the best rank, if possible one that the balancer proposes. Null if all targets are unfit. */
+function pickBest(
   upstream: Candidates,
   request: UpstreamRequest,
   { client }: UpstreamCallbacks,
-  fits: (target: Target) => boolean,
+  rankOf: (target: Target) => number,
 ): Target | null {
-  const { silent } = upstream;
+  let best: Target | null = null;
+  let bestRank: number = rank.unfit;
+  for (const target of candidatesOf(upstream, request, client)) {
+    const targetRank = rankOf(target);
+    if (targetRank === rank.good) return target;
+    if (targetRank >= bestRank) continue;
+    best = target;
+    bestRank = targetRank;
+  }
+  return best;
+}
+
+/** Yields the balancer's proposals, and then the other usable targets, because the proposals may miss the only good one. */
+function* candidatesOf(upstream: Candidates, request: UpstreamRequest, client: UpstreamCallbacks['client']): Generator<Target> {
   const passed = new Set<Target>();
-  const now = silent.some ? upstream.now() : 0;
-  let avoided: Target | null = null;
   for (let picks = Math.min(upstream.targets.length, maxPicks); picks > 0; picks--) {
     const target = upstream.balancer.pick(request, { client, passed });
     if (target === null) break;
     passed.add(target);
-    if (!fits(target)) continue;
-    // A target with several addresses chooses a responsive address itself.
-    if (!silent.some || target.pools.some(({ endpoint }) => !silent.isAvoided(endpoint, now))) return target;
-    avoided ??= target;
+    yield target;
   }
-  return avoided;
+  const others = upstream.usable.filter((target) => target.weight !== 0 && !passed.has(target));
+  // A random order spreads the requests evenly over the good targets.
+  for (let picks = Math.min(others.length, maxRandomPicks); picks > 0; picks--) yield* others.splice(Math.floor(upstream.deps.random() * others.length), 1);
+}
+
+/** A target with several addresses chooses a responsive address itself. */
+function isSilent({ silent }: Candidates, { pools }: Target, now: number): boolean {
+  return silent.some && pools.every(({ endpoint }) => silent.isAvoided(endpoint, now));
 }
 
 /** Picks a random target that speaks HTTP/1.1, which an upgrade needs. Returns null if the pool has none. */

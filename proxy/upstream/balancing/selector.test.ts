@@ -73,8 +73,8 @@ describe('outlier detection', () => {
     [1, 3],
     [50, 2],
     [100, 1],
-  ])('ejects at most %i percent, which keeps %i of four broken servers', async (maxPercent, kept) => {
-    const { reached, upstream } = await start([500, 500, 500, 500], { outliers: { ...outliers, maxPercent } });
+  ])('ejects at most %i percent, which keeps %i of four servers of which three are broken', async (maxPercent, kept) => {
+    const { reached, upstream } = await start([500, 500, 500, 200], { outliers: { ...outliers, maxPercent } });
     await reached(30);
     expect(upstream.selector?.usable).toHaveLength(kept);
   });

@@ -6,7 +6,8 @@
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
+import { type CallEnd, httpStatusOf, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
+import { outcomeIn } from '../call-end.ts';
 import type { AwaitedCalls } from '../health/awaited.ts';
 import { type Balancer, type Choice, createBalancer } from './balancer.ts';
 import { createClientAffinity } from './client-affinity.ts';
@@ -14,6 +15,7 @@ import { createConsistentHash, createModuloHash } from './hashing.ts';
 import { HeaderSessions } from './header-sessions.ts';
 import { PersistentSessions } from './persistent-sessions.ts';
 import { Outliers, type Ejection } from '../health/outliers.ts';
+import type { PoolTrouble } from '../health/trouble.ts';
 import { noSlowStarts, slowStartsAfter } from './slow-start.ts';
 import { StickySessions } from './sticky.ts';
 import type { Target } from '../connections/target.ts';
@@ -39,6 +41,8 @@ interface Members {
 /** The fraction of its normal traffic that a server gets at the beginning of a slow start. */
 const initialShare = 0.1;
 const maxSkips = 16;
+/** After this many failures in a row, `leastRequest` no longer prefers a server. Healthy servers fail single requests too. */
+const failuresUntilLimited = 2;
 
 /** Errors that count against a server. */
 const failureKinds: Partial<Record<ProxyErrorCode, string>> = {
@@ -65,6 +69,8 @@ export function needsSelector({
 export class Selector implements Balancer<Target> {
   /** Targets that may get requests, each reduced to its usable addresses. */
   usable: readonly Target[] = [];
+  /** Targets that pass their health check, including ejected ones. */
+  healthy: readonly Target[] = [];
   private readonly name: string;
   private readonly deps: SelectorDeps;
   private outliers = new Outliers();
@@ -72,9 +78,12 @@ export class Selector implements Balancer<Target> {
   private outliersVersion = 0;
   /** Requests in progress, by the id of their target. Idle targets have no entry. */
   private readonly loads = new Map<string, number>();
+  /** With `leastRequest`: the consecutive failures and 429 responses, by endpoint. Null until there is one. */
+  private failureRuns: Map<string, number> | null = null;
   private members: Members;
   private unhealthy: readonly string[] = [];
-  private healthyCount = 0;
+  /** The number of targets before ejections. */
+  private eligibleCount = 0;
   private policy: Balancer<Target>;
   private sticky: StickySessions<Target> | HeaderSessions<Target> | PersistentSessions<Target> | null = null;
   private slowStarts = noSlowStarts;
@@ -93,6 +102,10 @@ export class Selector implements Balancer<Target> {
     return this.policy.position;
   }
 
+  get trouble(): PoolTrouble {
+    return this.outliers.trouble;
+  }
+
   update(members: Members): this {
     const { content, targets, outliers } = members;
     this.members = members;
@@ -101,6 +114,7 @@ export class Selector implements Balancer<Target> {
     this.outliers = outliers;
     // A version that is not live yet has no targets, and must not make the other rules of its route forget theirs.
     if (outliers.some && targets.length > 0) outliers.retain(endpointsOf(targets));
+    for (const endpoint of this.failureRuns?.keys() ?? []) if (!endpointsOf(targets).has(endpoint)) this.failureRuns?.delete(endpoint);
     this.refresh();
     return this;
   }
@@ -144,11 +158,24 @@ export class Selector implements Balancer<Target> {
   }
 
   /** Adds the session's cookie or header to a response from `target`. */
-  responded(target: Target, request: UpstreamRequest, response: HeaderList): void {
-    this.sticky?.mark(request, target, response);
+  responded(target: Target, request: UpstreamRequest, response: CallEnd & { readonly headers: HeaderList }): void {
+    if (this.sticky !== null && !this.keepsSessionElsewhere(target, request, response)) this.sticky.mark(request, target, response.headers);
+  }
+
+  /** A session does not follow a retry to `target` if that server fails too, or if the whole pool has been failing. */
+  private keepsSessionElsewhere(target: Target, request: UpstreamRequest, response: CallEnd): boolean {
+    if (!this.trouble.some || this.sticky instanceof HeaderSessions) return false;
+    const assigned = this.sticky?.find(request) ?? target;
+    if (assigned.id === target.id) return false;
+    return outcomeIn(this.members.content, response) === 'failed' || assigned.pools.some(({ endpoint }) => this.isTroubleCommon(endpoint));
+  }
+
+  private isTroubleCommon(endpoint: string): boolean {
+    return this.trouble.isCommon(endpoint, endpointsOf(this.usable));
   }
 
   ended(endpoint: string, end: CallEnd): void {
+    if (this.members.content.selection?.policy === 'leastRequest') this.trackFailureRun(endpoint, end);
     const spec = this.members.content.outliers;
     if (spec === undefined) return;
     const outcome = outcomeOf(end, spec.codes);
@@ -166,8 +193,8 @@ export class Selector implements Balancer<Target> {
     this.followEjections();
     const target = this.usable.find(({ pools }) => pools.some((pool) => pool.endpoint === endpoint));
     if (content.outliers === undefined || target === undefined || this.outliers.isEjected(endpoint, now)) return false;
-    const allowed = Math.max(1, Math.floor((this.healthyCount * content.outliers.maxPercent) / 100));
-    const needed = this.usable.length === 1 || this.healthyCount - this.usable.length >= allowed;
+    const allowed = Math.max(1, Math.floor((this.eligibleCount * content.outliers.maxPercent) / 100));
+    const needed = this.usable.length === 1 || this.eligibleCount - this.usable.length >= allowed;
     if (target.pools.length === 1 && needed) return false;
     this.outliers.eject(ejection, now);
     this.refresh();
@@ -179,19 +206,43 @@ export class Selector implements Balancer<Target> {
     const spec = this.members.content.outliers;
     const due = spec === undefined ? null : this.outliers.failed(endpoint, kind, { spec, now: this.deps.now() });
     if (due === null) return;
+    if (this.isTroubleCommon(endpoint)) return this.outliers.excuse(endpoint);
     const ejection = { ...due, hangs };
     if (this.eject(ejection)) this.deps.onEjected?.(this.name, ejection);
   }
 
+  private trackFailureRun(endpoint: string, end: CallEnd): void {
+    const outcome = outcomeIn(this.members.content, end);
+    if (outcome === 'abandoned') return;
+    const status = httpStatusOf(end);
+    if (outcome !== 'failed' && status !== 429 && status < 500) return void this.failureRuns?.delete(endpoint);
+    this.failureRuns ??= new Map();
+    this.failureRuns.set(endpoint, (this.failureRuns.get(endpoint) ?? 0) + 1);
+  }
+
+  /** A server that fails at once, or that is in its slow start, has few requests in progress but cannot take more. */
+  private isLimitedToTurn(target: Target): boolean {
+    if (this.slowStartShare(target) < 1) return true;
+    const runs = this.failureRuns;
+    return runs !== null && target.pools.every(({ endpoint }) => (runs.get(endpoint) ?? 0) >= failuresUntilLimited);
+  }
+
   /** A server that is back from an ejection gets one request at a time. A server in slow start gets a growing share. */
   private admits(target: Target): boolean {
-    const { outliers, slowStarts } = this;
+    const { outliers } = this;
     const busy = outliers.some && this.activeAt(target) > 0;
     if (busy && target.pools.every(({ endpoint }) => outliers.isSuspect(endpoint))) return false;
+    const share = this.slowStartShare(target);
+    return share >= 1 || this.deps.random() < share;
+  }
+
+  /** The fraction of its normal traffic that a target gets. At least 1 if the target is not in its slow start. */
+  private slowStartShare(target: Target): number {
+    const { slowStarts } = this;
     const since = slowStarts.until === 0 ? undefined : slowStarts.since.get(target.id);
-    if (since === undefined) return true;
+    if (since === undefined) return 1;
     const share = (this.deps.now() - since) / (this.members.content.slowStart ?? 1);
-    return this.deps.random() < Math.max(initialShare, share);
+    return Math.max(initialShare, share);
   }
 
   /** Notices ejections that have ended, and those of the route's other rules. */
@@ -204,12 +255,14 @@ export class Selector implements Balancer<Target> {
     const { content, targets } = this.members;
     const now = this.deps.now();
     const healthy = without(targets, this.unhealthy);
-    const left = without(healthy, this.outliers.ejected(now));
+    const eligible = healthy.length === 0 && content.health?.failOpen === true ? targets : healthy;
+    const left = without(eligible, this.outliers.ejected(now));
     // The other servers may have been removed since the ejection.
-    const usable = left.length > 0 ? left : healthy;
+    const usable = left.length > 0 ? left : eligible;
     this.trackSlowStarts(usable, now);
     this.usable = usable;
-    this.healthyCount = healthy.length;
+    this.healthy = healthy;
+    this.eligibleCount = eligible.length;
     this.outliersVersion = this.outliers.version;
     this.nextReturn = this.outliers.nextReturn(now);
     this.policy = this.createPolicy(this.policy.position);
@@ -230,7 +283,7 @@ export class Selector implements Balancer<Target> {
   private createPolicy(position: number): Balancer<Target> {
     const { usable, members } = this;
     if (members.byClient) return createClientAffinity(usable);
-    const options = { random: () => this.deps.random(), position, activeAt: (target: Target) => this.activeAt(target) };
+    const options = { random: () => this.deps.random(), position, activeAt: (target: Target) => this.activeAt(target), isLimitedToTurn: (target: Target) => this.isLimitedToTurn(target) };
     const { policy, key } = members.content.selection ?? { policy: members.content.balancer, key: [] };
     if (policy === 'moduloHash') return createModuloHash(usable, key, createBalancer('roundRobin', usable, options));
     if (policy !== 'consistentHash') return createBalancer(policy, usable, options);

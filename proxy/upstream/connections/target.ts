@@ -31,6 +31,8 @@ export class Target {
   private readonly isNamed: boolean;
   /** The server is behind the company's HTTP proxy. */
   readonly isProxied: boolean;
+  /** A tenant chose the server, so its addresses must not be inside the cluster. */
+  readonly outside: boolean;
   /** The Host header to send if the client sent none. */
   readonly ownHost: string;
   readonly pools: readonly Pool[];
@@ -55,6 +57,7 @@ export class Target {
     this.keepsHost = server.keepHost;
     this.isNamed = isIP(server.host) === 0;
     this.isProxied = usesHttpProxy(server);
+    this.outside = server.outside === true;
     this.pools = pools;
     this.upgrades = pool?.upgrades === true;
   }
@@ -103,7 +106,7 @@ export class Target {
       const index = (start + i) % pools.length;
       if (index < 31 && (tried & (1 << index)) !== 0) continue;
       const isSilent = silent.some && silent.isAvoided(pools[index]?.endpoint ?? '', now);
-      if (isSilent || (this.avoidUntil?.[index] ?? 0) > now) {
+      if (isSilent || this.hasRefused(index, now)) {
         if (fallback === -1) fallback = index;
       } else if (dualStack === null) return index;
       else if (this.isPreferred(this.familyAt(index), failed)) {
@@ -130,11 +133,16 @@ export class Target {
   }
 
   connected(index: number): void {
+    if (this.avoidUntil !== null) this.avoidUntil[index] = 0;
     if (this.dualStack !== null) this.dualStack.working = this.familyAt(index);
   }
 
+  /** Whether the latest connection to this address has failed, a short time ago. */
+  hasRefused(index: number, now: number): boolean {
+    return this.avoidUntil !== null && (this.avoidUntil[index] ?? 0) > now;
+  }
+
   refused(index: number, now: number): void {
-    if (this.pools.length === 1) return;
     this.avoidUntil ??= this.pools.map(() => 0);
     this.avoidUntil[index] = now + avoidMs;
   }

@@ -16,6 +16,11 @@ import { needsLookup } from '../connections/http-proxy.ts';
 /** Per checker. Further checks wait for their turn. */
 export const concurrentChecks = 32;
 
+/** An unhealthy server is checked at least this often, so that a long `interval` does not prolong a short failure. */
+const recheckMs = 5000;
+/** A server that stays unhealthy for this long returns to its `interval`. */
+const recheckForMs = 300_000;
+
 const protocolTitles = [
   ['http2', 'HTTP/2'],
   ['http1', 'HTTP/1.1'],
@@ -32,6 +37,7 @@ interface Member {
   readonly stopped: AbortController;
   /** Consecutive checks that contradict the current verdict. */
   streak: number;
+  unhealthySince?: number | undefined;
   cancelTimer: (() => void) | null;
   /** The protocol with which the address has passed, if the check had to try several. */
   protocol?: UpstreamProtocol | undefined;
@@ -101,7 +107,8 @@ export class HealthChecker implements Disposable {
   }
 
   private async check(member: Member): Promise<void> {
-    const { probes, interval } = member.content.health;
+    const { probes } = member.content.health;
+    const beganAt = this.deps.now();
     let failure: string | null = null;
     /** A check that hits a bug says nothing about the server, so the verdict stays as it is. */
     let hitBug = false;
@@ -114,9 +121,17 @@ export class HealthChecker implements Disposable {
       failure ??= await contain<string | null>(owner, () => this.probe(member, probe), onBug);
       if (member.stopped.signal.aborted) return;
     }
-    // Jitter keeps pools and proxies from checking in lockstep.
-    this.schedule(member, interval * (1 - this.deps.random() / 10));
     if (!hitBug) contain(owner, () => this.record(member, failure));
+    // Jitter keeps pools and proxies from checking in lockstep.
+    this.schedule(member, this.pauseAfterCheck(member, beganAt) * (1 - this.deps.random() / 10));
+  }
+
+  private pauseAfterCheck(member: Member, beganAt: number): number {
+    const { interval } = member.content.health;
+    const now = this.deps.now();
+    member.unhealthySince = this.unhealthy.has(member.endpoint) ? (member.unhealthySince ?? now) : undefined;
+    if (member.unhealthySince === undefined || now - member.unhealthySince >= recheckForMs) return interval;
+    return Math.min(interval, Math.max(0, beganAt + recheckMs - now));
   }
 
   /** A gRPC server often has its health endpoint on another port, which only speaks HTTP/1.1. */

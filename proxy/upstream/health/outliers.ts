@@ -5,6 +5,7 @@
 
 import type { OutliersContent } from '#proxy/common/contract/units/balancing.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { PoolTrouble } from './trouble.ts';
 
 interface History {
   failures: number;
@@ -20,7 +21,13 @@ interface History {
 export class Outliers {
   /** Changes with each ejection, so that all rules of a route notice it. */
   version = 0;
+  /** Shared by the same rules as the counts of failures, so that both see the same calls. */
+  readonly trouble: PoolTrouble;
   private readonly histories = new Map<string, History>();
+
+  constructor(trouble = new PoolTrouble()) {
+    this.trouble = trouble;
+  }
 
   get some(): boolean {
     return this.histories.size > 0;
@@ -66,6 +73,12 @@ export class Outliers {
       ? `${kind} continue after an ejection`
       : `${history.failures} consecutive ${history.kind}`;
     return { endpoint, times, ms: Math.min(spec.baseMs * times, spec.maxMs), reason };
+  }
+
+  /** Forgets the endpoint's consecutive failures, because they were not its fault. */
+  excuse(endpoint: string): void {
+    const history = this.histories.get(endpoint);
+    if (history !== undefined) history.failures = 0;
   }
 
   eject({ endpoint, times, ms }: Ejection, now: number): void {

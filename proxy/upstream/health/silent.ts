@@ -4,16 +4,26 @@
 //
 //   in use ── no connection ─▶ avoided ── a TCP probe is answered ─▶ one request at a time ── response ─▶ in use
 //
-// Probes only start when a request would have chosen the endpoint, so an endpoint that is no longer used gets none.
+// Only requests cause probes, so an endpoint that is no longer used gets none.
 
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { connect, type ConnectDeps, connectTimeoutMs } from '../connections/connect.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { DeadlineQueue } from '../resilience/deadlines.ts';
 
+/** No working server takes this long to connect, even if one packet is lost. */
+export const deadConnectMs = 2000;
+/** verify() starts no probe while this many are running. */
+const maxProbes = 256;
 const avoidMs = 5000;
 /** An entry that has not changed for this long is dropped, because its endpoint is gone or no longer used. */
 const forgetMs = 600_000;
+
+interface ProbeDeps extends ConnectDeps {
+  /** Has the duration `deadConnectMs`. */
+  readonly shortDeadlines: DeadlineQueue;
+}
 
 interface Silence {
   /** The endpoint gets neither requests nor probes before this time. */
@@ -30,7 +40,7 @@ export function isUnanswered({ code, cause }: ProxyError): boolean {
 
 /** Shared by all upstreams and TCP routes of a thread, because one Pod can back many of them. */
 export class SilentEndpoints {
-  private readonly deps: ConnectDeps | null;
+  private readonly deps: ProbeDeps | null;
   /** By `host:port`. */
   private readonly silences = new Map<string, Silence>();
   /** The functions that cancel running probes, by `host:port`. */
@@ -38,12 +48,12 @@ export class SilentEndpoints {
   private forgetAt = 0;
 
   /** Without `deps` there are no probes, and an endpoint is used again after `avoidMs`. */
-  constructor(deps: ConnectDeps | null) {
+  constructor(deps: ProbeDeps | null) {
     this.deps = deps;
   }
 
   get some(): boolean {
-    return this.silences.size > 0;
+    return this.silences.size > 0 || this.probes.size > 0;
   }
 
   /** Whether to avoid the endpoint. Starts a probe if one is due. */
@@ -53,7 +63,7 @@ export class SilentEndpoints {
     if (silence === undefined) return false;
     if (silence.until > now) return true;
     if (!silence.needsProbe || this.deps === null) return false;
-    if (!this.probes.has(endpoint)) this.probe(endpoint, silence, this.deps);
+    if (!this.probes.has(endpoint)) this.probeForReturn(endpoint, silence, this.deps);
     return true;
   }
 
@@ -65,6 +75,22 @@ export class SilentEndpoints {
     this.forgetOld(now);
     const mayBeSlow = wasShort && this.silences.get(endpoint)?.mayBeSlow !== false;
     this.silences.set(endpoint, { until: now + avoidMs, needsProbe: !isProxied, mayBeSlow });
+  }
+
+  /**
+   * Finds out with a probe whether a suspected endpoint is down, and if so avoids it and calls `onDown`. Requests cannot
+   * prove that if their clients give up early.
+   */
+  verify(endpoint: string, { isProxied, outside }: Readonly<Record<'isProxied' | 'outside', boolean>>, onDown: () => void): void {
+    const { deps, probes } = this;
+    if (deps === null || probes.has(endpoint) || probes.size >= maxProbes) return;
+    if (this.silences.get(endpoint)?.mayBeSlow === false) return;
+    if (isProxied || !deps.policy.allows(splitHostPort(endpoint).host, outside)) return;
+    this.probe(endpoint, { ...deps, deadlines: deps.shortDeadlines }, (isSilent) => {
+      if (!isSilent) return;
+      this.avoid(endpoint, deps.deadlines.now());
+      onDown();
+    });
   }
 
   /** Like isAvoided(), but only with enough evidence to give up a pool's last endpoint. */
@@ -80,18 +106,28 @@ export class SilentEndpoints {
 
   answered(endpoint: string): void {
     this.silences.delete(endpoint);
+    this.probes.get(endpoint)?.();
+    this.probes.delete(endpoint);
   }
 
   dispose(): void {
     for (const cancel of this.probes.values()) cancel();
+    this.deps?.shortDeadlines.dispose();
   }
 
-  private probe(endpoint: string, silence: Silence, deps: ConnectDeps): void {
+  private probeForReturn(endpoint: string, silence: Silence, deps: ConnectDeps): void {
+    this.probe(endpoint, deps, (isSilent) => {
+      if (isSilent) return this.avoid(endpoint, deps.deadlines.now());
+      silence.needsProbe = false;
+      silence.until = deps.deadlines.now();
+    });
+  }
+
+  private probe(endpoint: string, deps: ConnectDeps, report: (isSilent: boolean) => void): void {
     const { host: address, port } = splitHostPort(endpoint);
     const finish = (isSilent: boolean): void => {
       this.probes.delete(endpoint);
-      silence.needsProbe = isSilent;
-      silence.until = deps.deadlines.now() + (isSilent ? avoidMs : 0);
+      report(isSilent);
     };
     const cancel = connect({ address, port, tls: null, protocol: 'http1' }, null, deps, {
       connected: (socket) => {

@@ -5,7 +5,7 @@
 //                                                  ▲                                 └─ bad, or not done in time ─┐
 //                                                  └──────────────────────────────────────────────────────────────┘
 //
-//   words: lock · id · since (s, ms) · openings · cause (3) · permits · total · failures · slow · next  |  the window
+//   words: lock · id · since (s, ms) · openings · cause (3) · lacked server · permits · total · failures · slow · next  |  the window
 //   window: two bits for each of the last calls, or (second, total, failures, slow) for each of the last seconds
 
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
@@ -14,6 +14,13 @@ import { withLock } from '#proxy/common/process/thread-lock.ts';
 import type { CounterLease, Counters, OpenCounters } from '#proxy/common/process/counter-lease.ts';
 
 export type BreakerPolicy = NonNullable<UpstreamContent['breaker']>;
+
+interface FinishedCall {
+  readonly failed: boolean;
+  readonly ms: number;
+  /** The pool had no server that the call could reach. */
+  readonly lackedServer?: boolean;
+}
 
 const word = {
   lock: 0,
@@ -24,12 +31,14 @@ const word = {
   openings: 4,
   /** Total, failures and slow calls when it last opened. */
   cause: 5,
-  permits: 8,
-  total: 9,
-  failures: 10,
-  slow: 11,
-  next: 12,
-  window: 13,
+  /** 1 if the latest failed call reached no server. */
+  lackedServer: 8,
+  permits: 9,
+  total: 10,
+  failures: 11,
+  slow: 12,
+  next: 13,
+  window: 14,
 } as const;
 const bucketWords = 4;
 /** In longer windows, a bucket covers more than a second. */
@@ -106,11 +115,12 @@ export class CircuitBreaker {
   }
 
   /** Records a finished call. Calls that started in an earlier state are ignored. */
-  record(permit: number, call: { readonly failed: boolean; readonly ms: number }, now: number): void {
+  record(permit: number, call: FinishedCall, now: number): void {
     const slow = call.ms >= this.policy.slowMs;
     withLock(this.words, word.lock, () => {
       const { words } = this;
       if (words[word.id] !== permit) return;
+      if (call.failed) words[word.lackedServer] = call.lackedServer === true ? 1 : 0;
       if ((permit & 3) === state.closed) {
         this.count(call.failed, slow, now);
         if (this.at(word.total) >= this.minimum && this.isBad()) this.change('open', now);
@@ -118,6 +128,20 @@ export class CircuitBreaker {
       }
       this.add(1, call.failed, slow);
       if (this.at(word.total) >= this.policy.trials) this.change(this.isBad() ? 'open' : 'closed', now);
+    });
+  }
+
+  /**
+   * Called when the pool has a new or recovered server. If calls have been failing for lack of servers, an open circuit
+   * stops waiting, and any other circuit forgets those calls, which could otherwise still open it.
+   */
+  serverArrived(now: number): void {
+    withLock(this.words, word.lock, () => {
+      if (this.at(word.lackedServer) === 0) return;
+      this.words[word.lackedServer] = 0;
+      if (this.state === 'open') this.setSince(this.since - this.openFor(now));
+      else if (this.state === 'halfOpen') this.change('halfOpen', now);
+      else this.words.fill(0, word.total);
     });
   }
 

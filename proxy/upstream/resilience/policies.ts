@@ -2,6 +2,7 @@
 // Upstreams without policies skip this file.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
+import { isStandby } from '#proxy/common/contract/units/names.ts';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-events.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
@@ -9,7 +10,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { breakerState } from './breaker-state.ts';
-import { endByError, establishedStreamMs, isExempt } from '../call-end.ts';
+import { endByError, establishedStreamMs, isExempt, reachedNoServer } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
@@ -63,6 +64,10 @@ export class Policies {
       if (circuit.opening.times > 1) return;
       this.shared.breakerChanged?.(name, breakerState(circuit, this.shared.now())?.reason ?? null);
     };
+  }
+
+  get isStandby(): boolean {
+    return isStandby(this.name);
   }
 
   dispose(): void {
@@ -130,6 +135,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   private permit = notPermitted;
   private startedAt = 0;
   private over = false;
+  private lackedServer = false;
   /** While a gRPC call awaits its trailers: the milliseconds that its response head took. */
   private headMs: number | null = null;
   /** A separate timer for a request that has already waited, because all entries of the queue get the full time. */
@@ -199,6 +205,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   private endWith(cause: ProxyError): void {
+    this.lackedServer = reachedNoServer(cause);
     this.end(endByError(this.call, this.request, cause), false);
   }
 
@@ -228,7 +235,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     const { breaker, codes, shared } = this.policies;
     const outcome = outcomeOf(end, codes);
     if (outcome === 'abandoned') return false;
-    breaker?.record(this.permit, { failed: outcome === 'failed', ms }, shared.now());
+    breaker?.record(this.permit, { failed: outcome === 'failed', ms, lackedServer: this.lackedServer }, shared.now());
     return true;
   }
 }

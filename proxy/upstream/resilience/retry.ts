@@ -25,17 +25,25 @@ export interface RetryOwner {
   readonly retryBudget: RetryBudget;
   /** Attempts in progress. */
   readonly active: number;
+  /** Estimates the attempts of all threads that wait for a response. */
+  readonly waitingInProxy: number;
+  /** Whether the pool's other servers do no better than this failing endpoint. */
+  isTroubleCommon(endpoint: string): boolean;
   /** Makes one attempt, avoiding the endpoints in `failed` unless there is no other. */
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall;
 }
 
 interface RetryDeps {
   readonly owner: RetryOwner;
+  readonly isStandby: boolean;
   count(event: UpstreamEvent): void;
 }
 
 /** Caps exponential delays, unless the base delay is longer. */
 const maxWaitMs = 60_000;
+
+/** A pool in which at most this many calls wait is not overloaded, so retries may hide a pause of all its servers. */
+const maxQuietCalls = 10;
 
 /** Another attempt would end the same way. */
 const final: ReadonlySet<ProxyErrorCode> = new Set(['ConnectForbidden', 'UpstreamTooLarge', 'UpgradeRefused']);
@@ -76,7 +84,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     if (!failed && this.attempts > 1) this.deps.count('retry_succeeded');
     // Only UNAVAILABLE says that another attempt may succeed. A handler that has thrown would throw again.
     const isPermanent = codes.length === 0 && (head.grpcStatus ?? grpcCode.unavailable) !== grpcCode.unavailable;
-    if (call === null || !failed || isPermanent || !this.mayRepeat(null)) {
+    if (call === null || !failed || isPermanent || this.isMaintenancePage(head) || !this.mayRepeat(null)) {
       this.callbacks.head(head, body);
       return;
     }
@@ -90,6 +98,11 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     else this.callbacks.error(cause);
   }
 
+  /** Retries would only delay the page, possibly beyond the route's time limit. */
+  private isMaintenancePage({ status, headers }: ResponseHead): boolean {
+    return status === 503 && this.deps.isStandby && headers.get('retry-after') !== undefined;
+  }
+
   private attempt(): void {
     this.attempts++;
     this.call = null;
@@ -101,17 +114,19 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   private mayRepeat(cause: ProxyError | null): boolean {
     const unsent = cause !== null && (cause.retry === 'unsent' || cause.code === 'NoEndpoint');
     if (cause !== null && (final.has(cause.code) || (cause.source !== 'upstream' && !unsent))) return false;
-    const decision = this.decide(unsent);
+    const decision = this.decide(unsent, cause?.code === 'UpstreamTimeout');
     this.deps.count(decision);
     return decision === 'retry';
   }
 
   /** A request that the server may have processed is only repeated if it is idempotent (RFC 9110 9.2.2). */
-  private decide(unsent: boolean): UpstreamEvent {
+  private decide(unsent: boolean, timedOut: boolean): UpstreamEvent {
     const { policy, request, owner } = this;
     if (this.attempts >= policy.attempts) return 'retry_attempts_exhausted';
     const safe = unsent || policy.anyMethod === true || idempotent.has(request.method);
     if (!safe || !canResend(request.body)) return 'retry_not_repeatable';
+    // Servers usually finish a request that has timed out, so its retry would keep an overloaded pool from catching up.
+    if (timedOut && !unsent && owner.waitingInProxy > maxQuietCalls && owner.isTroubleCommon(this.endpoint)) return 'retry_pool_overloaded';
     return owner.retryBudget.take(owner.clock.now()) ? 'retry' : 'retry_budget_exhausted';
   }
 

@@ -5,10 +5,11 @@ import type { UpstreamContent } from '../units/units.ts';
 export const upstreamEvents = [
   'retry',
   'retry_succeeded',
-  // The next three events say why a failed request was not retried.
+  // The next four events say why a failed request was not retried.
   'retry_attempts_exhausted',
   'retry_budget_exhausted',
   'retry_not_repeatable',
+  'retry_pool_overloaded',
   'breaker_opened',
   'breaker_closed',
   // With `mode: METRICS_ONLY`, this counts the requests that the breaker would have refused.

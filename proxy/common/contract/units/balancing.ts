@@ -70,6 +70,8 @@ export const healthContent = z.strictObject({
   timeout: positive,
   fails: positive,
   passes: positive,
+  /** While all servers are unhealthy, all of them are used. */
+  failOpen: z.literal(true).optional().meta({ since: 26 }),
   /** A check passes if all of them do. */
   probes: z.array(probeContent),
 });
