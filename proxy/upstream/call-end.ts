@@ -5,7 +5,13 @@ import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { type CallEnd, type CallOutcome, grpcCode, grpcStatusIn, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
+import {
+  type CallEnd,
+  type CallOutcome,
+  grpcCode,
+  grpcStatusIn,
+  outcomeOf,
+} from '#proxy/protocols/exchange/outcome.ts';
 import type { Deadline, DeadlineQueue } from './resilience/deadlines.ts';
 import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 

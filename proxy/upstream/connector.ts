@@ -95,7 +95,9 @@ export class Connector implements ConnectionWaiter {
     const { target, owner } = call;
     this.cancelAttempt = null;
     const now = owner.now();
-    const hasAttemptsLeft = this.recordFailure(error.code === 'ConnectFailed' && now - this.attemptBeganAt < slowConnectMs);
+    const hasAttemptsLeft = this.recordFailure(
+      error.code === 'ConnectFailed' && now - this.attemptBeganAt < slowConnectMs,
+    );
     // The server has not failed if its other address family may still work.
     const isUnproven = target.isUnproven(call.address);
     if (!isUnproven) call.countFailure(error);

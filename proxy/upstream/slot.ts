@@ -69,7 +69,8 @@ export class UpstreamSlot implements Upstream {
   private reportArrivalsToBreaker(): void {
     const { current, healthyEndpoints: before } = this;
     this.healthyEndpoints = current?.content.breaker === undefined ? null : endpointsOf(current.healthy);
-    if (before === null || this.healthyEndpoints?.isSubsetOf(before) !== false) return;
+    if (before === null || before === this.healthyEndpoints) return;
+    if ([...(this.healthyEndpoints ?? [])].every((endpoint) => before.has(endpoint))) return;
     current?.policies?.breaker?.serverArrived(current.policies.shared.now());
   }
 

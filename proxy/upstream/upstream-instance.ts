@@ -120,7 +120,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     const { idleTimeout } = content;
     if (idleTimeout === undefined) this.stalls = this.queues.stalls;
     else this.stalls = idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / checksUntilStalled, deps);
-    this.awaited = (content.endpoints ?? content.outliers ?? content.hasStandby) === undefined ? null : new AwaitedCalls();
+    this.awaited =
+      (content.endpoints ?? content.outliers ?? content.hasStandby) === undefined ? null : new AwaitedCalls();
     this.selector = needsSelector(content) ? new Selector(name, content, deps) : null;
     this.pools = new PoolSet(content, deps, this.queues, deps.clientTargetsOf?.(name) ?? null);
     this.balancer = createBalancer(content.balancer, [], { random: () => deps.random(), position: 0 });
@@ -275,8 +276,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   probeAll(): void {
     if (this.disposed) return;
     for (const target of this.usable) {
- for (const { endpoint } of target.pools) this.silent.verify(endpoint, target, () => this.timedOut(endpoint));
-}
+      for (const { endpoint } of target.pools) this.silent.verify(endpoint, target, () => this.timedOut(endpoint));
+    }
   }
 
   ended(call: number, endpoint: string, end: CallEnd): void {
@@ -444,7 +445,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   private get outliers(): Outliers {
     const { outliers, routeBackend = this.name } = this.content;
     if (outliers === undefined) return new Outliers(this.trouble ?? undefined);
-    return this.queues.outliers.getOrInsert(`${routeBackend} ${JSON.stringify(outliers)}`, () => new Outliers()) ;
+    return this.queues.outliers.getOrInsert(`${routeBackend} ${JSON.stringify(outliers)}`, () => new Outliers());
   }
 
   /** Takes the current targets from the pool set, and builds the balancer for them. */

@@ -15,7 +15,7 @@ import type { CompiledUnit, ConfiguredField } from '../result.ts';
 import { isGeneralTarget } from '../targets.ts';
 import type { ServiceReference } from '../tenancy/references.ts';
 import { policyNamed, type RetryWithReserve } from '../upstreams/policies.ts';
-import { fieldsOf, mergedPolicies, serviceTargets, targetsWithPolicies } from './merge.ts';
+import { fieldsOf, type MergedPolicies, mergedPolicies, serviceTargets, targetsWithPolicies } from './merge.ts';
 
 /** Describes which BackendPolicies apply to the backend of one filter, in a pipeline that a dialect generates. */
 export interface BackendScope {
@@ -28,6 +28,8 @@ export interface BackendScope {
   readonly defaults?: readonly SettingName[];
   /** Settings that policies cannot give to this backend. */
   readonly ignored?: readonly SettingName[];
+  /** For a standby: those of `targets` that belong to its own Service. */
+  readonly standbyTargets?: readonly string[];
   /** The Ingress states a timeout, so the `timeLimiter` of its class does not apply. */
   readonly hasOwnTimeout?: boolean;
   /** A cookie of the pool's sticky sessions also keeps clients on this side of a split. */
@@ -89,9 +91,11 @@ export function applyPolicies(
 ): AppliedPolicies | null {
   if (scope.targets.length === 0) return null;
   const { defaults = [], ignored = [] } = scope;
-  const { settings, fields, sources } = mergedPolicies(read, scope.targets);
+  const { settings, fields, sources } = policiesOf(read, scope);
   const configured = configuredBy(own, defaults);
-  const general = generalSettings(read, scope.targets);
+  const general = generalSettings(read, scope.targets).filter(
+    (name) => scope.standbyTargets === undefined || !closesBackend(name),
+  );
   const isOverruled = (name: SettingName): boolean =>
     ignored.includes(name) || (name === 'timeLimiter' && scope.hasOwnTimeout === true && general.includes(name));
   const names = settingNames.filter(
@@ -124,6 +128,26 @@ export function applyPolicies(
     fields: [...fields.filter(isEffective), ...fieldsOf(configured, own.origin)],
     sources,
   };
+}
+
+/** A maintenance page responds with 503, so a circuit breaker or a health check that is not its own would close it. */
+function policiesOf(read: Reader, { targets, standbyTargets }: BackendScope): MergedPolicies {
+  const all = mergedPolicies(read, targets);
+  if (standbyTargets === undefined) return all;
+  const own = mergedPolicies(read, standbyTargets);
+  const { circuitBreaker, healthCheck } = own.settings;
+  return {
+    ...all,
+    settings: { ...all.settings, circuitBreaker, healthCheck },
+    fields: [
+      ...all.fields.filter(({ path }) => !closesBackend(path[0])),
+      ...own.fields.filter(({ path }) => closesBackend(path[0])),
+    ],
+  };
+}
+
+function closesBackend(setting: string | undefined): boolean {
+  return setting === 'circuitBreaker' || setting === 'healthCheck';
 }
 
 /** The fields that decide whether a setting fits a backend. For a setting that is not listed, every field decides that. */

@@ -1,6 +1,6 @@
 // Derives the standby of a pool as a second pool, which upstreams.ts compiles like any other. The standby is a backend of the
 // same route: it has the settings of the pool and of the route's policies, but the policies of its own Service. It gets
-// neither the pool's health check, which it might never pass, nor sessions, which would outlast the outage.
+// no sessions, which would outlast the outage. Only its own Service's policies give it a health check or a circuit breaker.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
@@ -8,12 +8,13 @@ import { standbyOf } from '#proxy/common/contract/units/names.ts';
 import type { Pool } from '#proxy/filters/schemas.ts';
 import { titleOf } from '#operator/resources/object.ts';
 import type { AppliedPolicies, BackendScope } from '../backend-policies/apply.ts';
-import { serviceTargets, targetsWithPolicies } from '../backend-policies/merge.ts';
+import { mergedPolicies, serviceTargets, targetsWithPolicies } from '../backend-policies/merge.ts';
 import type { Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
 import type { Place } from '../engine/inputs.ts';
 import { isGeneralTarget } from '../targets.ts';
-import { backendService, type ServiceReference, serviceNamed } from '../tenancy/references.ts';
+import { backendService, portNamed, type ServiceReference, serviceNamed } from '../tenancy/references.ts';
+import { hasReadyEndpoint } from './endpoints.ts';
 import type { PooledFilter } from './pooled-filter.ts';
 
 export interface StandbyPool {
@@ -91,17 +92,40 @@ const notInherited: Partial<Pool> = {
   serviceName: undefined,
   registries: undefined,
   healthCheck: undefined,
+  circuitBreakerPolicy: undefined,
   memoryCache: undefined,
   rateLimiterPolicy: undefined,
 };
 
 function scopeOfStandby(read: Reader, scope: BackendScope, service: ServiceReference | undefined): BackendScope {
+  const standbyTargets = targetsWithPolicies(read, service === undefined ? [] : serviceTargets(read, service, ''));
   const targets = [
     ...scope.targets.filter(isGeneralTarget),
-    ...targetsWithPolicies(read, service === undefined ? [] : serviceTargets(read, service, '')),
+    ...standbyTargets,
     ...scope.targets.filter((key) => !isGeneralTarget(key) && !key.startsWith('Service/')),
   ];
-  return { ...scope, targets, persistence: undefined, isInSplit: false };
+  return { ...scope, targets, standbyTargets, persistence: undefined, isInSplit: false };
+}
+
+/** Whether the policies of `scope` give the Service `main` a standby that has a ready Pod. */
+export function hasReadyStandby(
+  read: Reader,
+  main: ServiceReference & { readonly namespace: string },
+  { targets, connectionTo }: BackendScope,
+): boolean {
+  const { namespace } = main;
+  const { settings, fields } = mergedPolicies(read, targets);
+  const standby = settings.standby?.service;
+  const policy = fields.find(({ path }) => path[0] === 'standby')?.from;
+  const spec = backendService(read, namespace, main);
+  if (standby === undefined || policy?.namespace !== namespace) return false;
+  if (spec === undefined || portNamed(spec, main.port) === undefined) return false;
+  const resolved = standbyServiceNamed(read, standby, { object: policy, path: 'spec.standby' });
+  if ('missing' in resolved) return false;
+  const { name, port, endpoints } = resolved.found;
+  return (
+    !('fault' in (connectionTo?.({ namespace, name, port: port.port }) ?? {})) && read.get(hasReadyEndpoint, endpoints)
+  );
 }
 
 /** Resolves the Service of the `standby` at `place`, which must be in the namespace of the object that names it. */

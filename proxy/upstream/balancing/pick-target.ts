@@ -34,7 +34,9 @@ export function pickTarget(
 ): Target | null {
   if (!upstream.silent.some) return upstream.balancer.pick(request, callbacks);
   const now = upstream.now();
-  return pickBest(upstream, request, callbacks, (target) => (isSilent(upstream, target, now) ? rank.silent : rank.good));
+  return pickBest(upstream, request, callbacks, (target) =>
+    isSilent(upstream, target, now) ? rank.silent : rank.good,
+  );
 }
 
 /** Picks a target with an endpoint that is not among the `refused`. */
@@ -78,7 +80,11 @@ function pickBest(
 }
 
 /** Yields the balancer's proposals, and then the other usable targets, because the proposals may miss the only good one. */
-function* candidatesOf(upstream: Candidates, request: UpstreamRequest, client: UpstreamCallbacks['client']): Generator<Target> {
+function* candidatesOf(
+  upstream: Candidates,
+  request: UpstreamRequest,
+  client: UpstreamCallbacks['client'],
+): Generator<Target> {
   const passed = new Set<Target>();
   for (let picks = Math.min(upstream.targets.length, maxPicks); picks > 0; picks--) {
     const target = upstream.balancer.pick(request, { client, passed });
@@ -88,7 +94,8 @@ function* candidatesOf(upstream: Candidates, request: UpstreamRequest, client: U
   }
   const others = upstream.usable.filter((target) => target.weight !== 0 && !passed.has(target));
   // A random order spreads the requests evenly over the good targets.
-  for (let picks = Math.min(others.length, maxRandomPicks); picks > 0; picks--) yield* others.splice(Math.floor(upstream.deps.random() * others.length), 1);
+  for (let picks = Math.min(others.length, maxRandomPicks); picks > 0; picks--)
+    yield* others.splice(Math.floor(upstream.deps.random() * others.length), 1);
 }
 
 /** A target with several addresses chooses a responsive address itself. */

@@ -73,11 +73,14 @@ describe('outlier detection', () => {
     [1, 3],
     [50, 2],
     [100, 1],
-  ])('ejects at most %i percent, which keeps %i of four servers of which three are broken', async (maxPercent, kept) => {
-    const { reached, upstream } = await start([500, 500, 500, 200], { outliers: { ...outliers, maxPercent } });
-    await reached(30);
-    expect(upstream.selector?.usable).toHaveLength(kept);
-  });
+  ])(
+    'ejects at most %i percent, which keeps %i of four servers of which three are broken',
+    async (maxPercent, kept) => {
+      const { reached, upstream } = await start([500, 500, 500, 200], { outliers: { ...outliers, maxPercent } });
+      await reached(30);
+      expect(upstream.selector?.usable).toHaveLength(kept);
+    },
+  );
 
   it('moves waiting GETs off a hanging server, but no POST, and later risks one request', async () => {
     const { send, clock, origins, upstream } = await start([0, 200], { outliers, timeout: 1000 });

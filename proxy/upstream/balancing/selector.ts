@@ -114,7 +114,8 @@ export class Selector implements Balancer<Target> {
     this.outliers = outliers;
     // A version that is not live yet has no targets, and must not make the other rules of its route forget theirs.
     if (outliers.some && targets.length > 0) outliers.retain(endpointsOf(targets));
-    for (const endpoint of this.failureRuns?.keys() ?? []) if (!endpointsOf(targets).has(endpoint)) this.failureRuns?.delete(endpoint);
+    for (const endpoint of this.failureRuns?.keys() ?? [])
+      if (!endpointsOf(targets).has(endpoint)) this.failureRuns?.delete(endpoint);
     this.refresh();
     return this;
   }
@@ -159,7 +160,8 @@ export class Selector implements Balancer<Target> {
 
   /** Adds the session's cookie or header to a response from `target`. */
   responded(target: Target, request: UpstreamRequest, response: CallEnd & { readonly headers: HeaderList }): void {
-    if (this.sticky !== null && !this.keepsSessionElsewhere(target, request, response)) this.sticky.mark(request, target, response.headers);
+    if (this.sticky !== null && !this.keepsSessionElsewhere(target, request, response))
+      this.sticky.mark(request, target, response.headers);
   }
 
   /** A session does not follow a retry to `target` if that server fails too, or if the whole pool has been failing. */
@@ -167,7 +169,10 @@ export class Selector implements Balancer<Target> {
     if (!this.trouble.some || this.sticky instanceof HeaderSessions) return false;
     const assigned = this.sticky?.find(request) ?? target;
     if (assigned.id === target.id) return false;
-    return outcomeIn(this.members.content, response) === 'failed' || assigned.pools.some(({ endpoint }) => this.isTroubleCommon(endpoint));
+    return (
+      outcomeIn(this.members.content, response) === 'failed' ||
+      assigned.pools.some(({ endpoint }) => this.isTroubleCommon(endpoint))
+    );
   }
 
   private isTroubleCommon(endpoint: string): boolean {
@@ -283,7 +288,12 @@ export class Selector implements Balancer<Target> {
   private createPolicy(position: number): Balancer<Target> {
     const { usable, members } = this;
     if (members.byClient) return createClientAffinity(usable);
-    const options = { random: () => this.deps.random(), position, activeAt: (target: Target) => this.activeAt(target), isLimitedToTurn: (target: Target) => this.isLimitedToTurn(target) };
+    const options = {
+      random: () => this.deps.random(),
+      position,
+      activeAt: (target: Target) => this.activeAt(target),
+      isLimitedToTurn: (target: Target) => this.isLimitedToTurn(target),
+    };
     const { policy, key } = members.content.selection ?? { policy: members.content.balancer, key: [] };
     if (policy === 'moduloHash') return createModuloHash(usable, key, createBalancer('roundRobin', usable, options));
     if (policy !== 'consistentHash') return createBalancer(policy, usable, options);

@@ -81,7 +81,11 @@ export class SilentEndpoints {
    * Finds out with a probe whether a suspected endpoint is down, and if so avoids it and calls `onDown`. Requests cannot
    * prove that if their clients give up early.
    */
-  verify(endpoint: string, { isProxied, outside }: Readonly<Record<'isProxied' | 'outside', boolean>>, onDown: () => void): void {
+  verify(
+    endpoint: string,
+    { isProxied, outside }: Readonly<Record<'isProxied' | 'outside', boolean>>,
+    onDown: () => void,
+  ): void {
     const { deps, probes } = this;
     if (deps === null || probes.has(endpoint) || probes.size >= maxProbes) return;
     if (this.silences.get(endpoint)?.mayBeSlow === false) return;

@@ -64,7 +64,12 @@ export class PoolTrouble {
   private failed(call: number, endpoint: string, now: number): void {
     // Common trouble does not reach all servers in the same instant.
     if (endpoint === this.goodEndpoint && call > this.goodCall) this.goodCall = 0;
-    const server = this.failing?.get(endpoint) ?? { excess: 0, firstCall: call, failedAt: now, previouslyFailedAt: now };
+    const server = this.failing?.get(endpoint) ?? {
+      excess: 0,
+      firstCall: call,
+      failedAt: now,
+      previouslyFailedAt: now,
+    };
     server.excess = Math.min(server.excess + 1, maxExcess);
     server.previouslyFailedAt = server.failedAt;
     server.failedAt = now;

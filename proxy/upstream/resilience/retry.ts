@@ -126,7 +126,8 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     const safe = unsent || policy.anyMethod === true || idempotent.has(request.method);
     if (!safe || !canResend(request.body)) return 'retry_not_repeatable';
     // Servers usually finish a request that has timed out, so its retry would keep an overloaded pool from catching up.
-    if (timedOut && !unsent && owner.waitingInProxy > maxQuietCalls && owner.isTroubleCommon(this.endpoint)) return 'retry_pool_overloaded';
+    if (timedOut && !unsent && owner.waitingInProxy > maxQuietCalls && owner.isTroubleCommon(this.endpoint))
+      return 'retry_pool_overloaded';
     return owner.retryBudget.take(owner.clock.now()) ? 'retry' : 'retry_budget_exhausted';
   }
 

@@ -20,6 +20,7 @@ import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { withoutResponse } from '#operator/compile/routes/backend-warnings.ts';
 import { hasReadyEndpoint, lacksPods } from '#operator/compile/upstreams/endpoints.ts';
+import { hasReadyStandby } from '#operator/compile/upstreams/standby.ts';
 import type { Source } from '#operator/compile/engine/emit.ts';
 import type { ExternalAuthFilter } from '../../resources/route-filters.ts';
 import type { RouteReference } from '../facts.ts';
@@ -106,7 +107,6 @@ export class RuleActions {
   private readonly pipelines: RulePipelines;
   private readonly parent: OtherParent | undefined;
   private readonly findings: Diagnostic[] = [];
-  private endedBackends: string[] | undefined;
   private readonly known = new Map<string, readonly RuleTarget[]>();
 
   constructor(read: Reader, route: Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>, parent?: OtherParent) {
@@ -159,11 +159,15 @@ export class RuleActions {
     });
     if (common === null) return [this.closed()];
     const shares = sharesOf(refs);
-    const draining = refs.flatMap((ref, at) => (this.isDraining(ref, plans[at]) ? [at] : []));
+    const draining = refs.flatMap((ref, at) => (this.isDraining(use, ref, plans[at]) ? [at] : []));
     const paths = withDraining(shares.length === 0 ? [{ index: -1 }] : shares, draining);
     const split = paths.map(({ index: at }) => {
       const [ref, plan] = [refs[at], plans[at]];
-      const isLive = sessions !== undefined && ref !== undefined && plan?.isBroken !== true && !this.isOut(ref);
+      const isLive =
+        sessions !== undefined &&
+        ref !== undefined &&
+        plan?.isBroken !== true &&
+        (!this.isOut(ref) || this.standbyServes(use, ref));
       return { sessions: plan?.scope?.persistence, liveWeight: isLive ? (ref.weight ?? 1) : 0 };
     });
     const targets: RuleTarget[] = [];
@@ -185,12 +189,13 @@ export class RuleActions {
   }
 
   /**
-   * A backend of weight 0 keeps its sessions (GEP-1619), but only while it has a ready Pod. Otherwise the sessions
-   * would get 503.
+   * A backend of weight 0 keeps its sessions (GEP-1619), but only while it or its standby has a ready Pod. Otherwise
+   * the sessions would get 503.
    */
-  private isDraining({ weight, namespace, name, port }: RouteBackendRef, plan: Plan | undefined): boolean {
+  private isDraining(use: RuleUse, ref: RouteBackendRef, plan: Plan | undefined): boolean {
+    const { weight, namespace = this.source.origin.namespace, name, port } = ref;
     if (weight !== 0 || plan?.scope?.persistence === undefined) return false;
-    return this.read.get(hasReadyEndpoint, `${namespace ?? this.source.origin.namespace}/${name}/${port}`);
+    return this.read.get(hasReadyEndpoint, `${namespace}/${name}/${port}`) || this.standbyServes(use, ref);
   }
 
   /** Whether the backend is a Service that has no Pods, or no longer exists. */
@@ -198,11 +203,24 @@ export class RuleActions {
     return kind === 'Service' && lacksPods(this.read, `${namespace ?? this.source.origin.namespace}/${name}/${port}`);
   }
 
-  private sessionsOf({ rule, index, path }: RuleUse): RuleSessions | undefined {
+  /** Whether a standby takes this rule's requests to a backend without Pods. Such a backend keeps its sessions. */
+  private standbyServes({ rule, path, place }: RuleUse, ref: RouteBackendRef): boolean {
+    // Sidecars use no standby.
+    if (this.parent !== undefined || ref.port === undefined || !this.isOut(ref)) return false;
+    const route = this.source.origin;
+    const service = { namespace: ref.namespace ?? route.namespace, name: ref.name, port: ref.port };
+    return hasReadyStandby(this.read, service, {
+      targets: ruleTargets(this.read, route, rule.name, [service]),
+      connectionTo: standbyConnection(this.read, { route, path, gateway: place.gateway }),
+    });
+  }
+
+  private sessionsOf(use: RuleUse): RuleSessions | undefined {
+    const { rule, index, path } = use;
     const sessions = sessionsOf(this.source.origin, rule, index);
     if (sessions === null) return undefined;
     if (typeof sessions !== 'string') {
-      const ended = (this.endedBackends ??= endedBackends(this.rules, (ref) => this.isOut(ref)));
+      const ended = endedBackends(this.rules, (ref) => this.isOut(ref) && !this.standbyServes(use, ref));
       return ended.length === 0 ? sessions : { ...sessions, ended };
     }
     this.report('SuspiciousValue', `${path}.sessionPersistence`, `sessions are not kept, because ${sessions}`);

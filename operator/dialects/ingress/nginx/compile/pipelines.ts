@@ -16,6 +16,7 @@ import { find } from '#operator/compile/engine/inputs.ts';
 import { placeholderService, compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
 import { serviceNamed, spokenOf } from '#operator/compile/tenancy/references.ts';
 import { lacksPods } from '#operator/compile/upstreams/endpoints.ts';
+import { hasReadyStandby } from '#operator/compile/upstreams/standby.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import {
   backendTarget,
@@ -126,7 +127,8 @@ export class NginxPipelines {
         ]),
       ),
       canary: canary?.route,
-      stableLacksPods: (canary !== undefined && route.affinity !== null && this.lacksPods(backend)) || undefined,
+      stableLacksPods:
+        (canary !== undefined && route.affinity !== null && this.lacksPods(wanted, targets)) || undefined,
       part: wanted.part,
       handsOver: isOwnBackend(backend) || undefined,
     };
@@ -198,9 +200,17 @@ export class NginxPipelines {
     return { ...scope, isInSplit: route.affinity !== null && canary?.route.canary?.sticky === true };
   }
 
-  private lacksPods(backend: IngressBackend | null): boolean {
-    if (backend?.kind !== 'service') return false;
-    return lacksPods(this.read, `${this.source.origin.namespace}/${backend.name}/${backend.port}`);
+  /** Whether neither the stable backend nor its standby has a ready Pod. */
+  private lacksPods(wanted: Wanted, targets: Targets): boolean {
+    const { backend } = wanted;
+    const { namespace } = this.source.origin;
+    if (backend?.kind !== 'service' || !lacksPods(this.read, `${namespace}/${backend.name}/${backend.port}`))
+      return false;
+    const [, stable] = targets.find(([filter]) => filter === 'proxy') ?? [];
+    return (
+      stable === undefined ||
+      !hasReadyStandby(this.read, { ...backend, namespace }, this.scopeOf(wanted, 'proxy', stable))
+    );
   }
 
   private portHasTls({ backend, at }: Wanted): boolean {
