@@ -209,7 +209,7 @@ describe('the backend of a route', () => {
     [false, { url: { prefix: '/api' } }, [{ pathPrefix: '/v1' }]],
     [false, { url: { exact: '/login' } }, [{ pathPrefix: '/api' }]],
     [false, { url: { regex: '^/api/.+' } }, [{ pathRegexp: '^/v[0-9]/' }]],
-    [false, { url: { prefix: 'api' } }, [{}]],
+    [false, { url: { regex: '^api' } }, [{}]],
     [false, { url: { prefix: '/' }, methods: ['POST'] }, [{ methods: ['GET'] }]],
     [false, { url: { prefix: '/api' } }, [{ pathPrefix: '/api', rewriteTarget: '/v2' }]],
     [false, { url: { prefix: '/api/login' } }, [{ pathPrefix: '/api/', rewriteTarget: '/' }]],

@@ -18,7 +18,13 @@ import {
 } from '#proxy/common/contract/units/access-log.ts';
 import { durationField, durationMs, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, list, map, text } from '#proxy/common/primitives/schema/fields.ts';
+import { lacks, variable } from '#proxy/common/primitives/schema/syntax.ts';
 import type { FieldPath, Finding } from '../validation/finding.ts';
+
+export const logSyntax = lacks(
+  [variable, /%[A-Z_]{3,60}(?:\([^()]{0,120}\))?%/],
+  'is logged as it is; write a variable such as `{{Method}}`',
+);
 
 export const accessLogSchema = z.strictObject({
   enabled: flag('`false` leaves all requests out of the access log. Metrics still count them.').optional(),
@@ -41,7 +47,9 @@ export const accessLogSchema = z.strictObject({
     text('Text with variables such as `{{ReqHeader.X-Tenant}}`.', accessLogLimits.fieldTemplate),
     accessLogLimits.fields,
     'More fields for JSON lines and OTLP records, where they are named `easegress.field.NAME`.',
-  ).optional(),
+  )
+    .optional()
+    .meta(logSyntax),
 });
 
 interface Logged {

@@ -18,7 +18,9 @@ import {
   requiredText,
   text,
 } from '#proxy/common/primitives/schema/fields.ts';
-import { accessLogSchema } from './access-log.ts';
+import { plainName, literalCondition, onlyVariables } from '#proxy/common/primitives/schema/syntax.ts';
+import { needs } from '#proxy/common/primitives/schema/dependency.ts';
+import { accessLogSchema, logSyntax } from './access-log.ts';
 import { defaultClassName } from '../class-name.ts';
 import type { ResourceKind } from '../kind.ts';
 import { portLimitsSchema } from './port-limits.ts';
@@ -51,8 +53,8 @@ const bytes = Number.MAX_SAFE_INTEGER;
 export const defaultKeepAlive = '75s';
 
 const conditionSchema = z.strictObject({
-  key: requiredText('Name of the header or query parameter.'),
-  values: list(text('A value.', 4096), 1000, 'Accepted values.').default([]),
+  key: requiredText('Name of the header or query parameter.').meta(plainName),
+  values: list(text('A value.', 4096), 1000, 'Accepted values.').default([]).meta(literalCondition('use `regexp`')),
   regexp: regexpField('Regular expression (RE2) for further accepted values.').default(''),
 });
 
@@ -115,8 +117,10 @@ const pathSchema = z
       text('Value; may contain variables such as `$remote_addr`. `""` removes the header.', 4096),
       64,
       'Request headers to set before the pipeline runs.',
-    ).default({}),
-    accessLogFormat: text('Format of access log lines. Default: that of the server.', 4096).optional(),
+    )
+      .default({})
+      .meta(onlyVariables),
+    accessLogFormat: text('Format of access log lines. Default: that of the server.', 4096).optional().meta(logSyntax),
     accessLog: accessLogSchema
       .meta({ description: 'Which requests are logged, and with which fields. Defaults: those of the server.' })
       .optional(),
@@ -182,7 +186,9 @@ const fields = z.strictObject({
   className: text('Class of the gateway that serves this object. Default: `easegress`.', 253).default(defaultClassName),
   address: text('Address to listen on; empty listens on all addresses.', 253).default('').meta({ restricts: true }),
   port: integer('Port to listen on. 0 picks a free port, for tests.', 0, 65_535),
-  http3: flag('Also serves HTTP/3, on the same port number of UDP. Requires `https`.').default(false),
+  http3: flag('Also serves HTTP/3, on the same port number of UDP. Requires `https`.')
+    .default(false)
+    .meta(needs('https')),
   https: flag('Enables TLS, and HTTP/2 with it.').meta({ protects: true }).default(false),
   keepAlive: flag('If false, the connection is closed after every response.').default(true),
   keepAliveTimeout: durationField(
@@ -302,7 +308,9 @@ const fields = z.strictObject({
     .enum(['UNIMPLEMENTED', 'NOT_FOUND'])
     .meta({ description: 'Status of gRPC calls that match no rule. Default: `UNIMPLEMENTED`.' })
     .optional(),
-  accessLogFormat: text('Format of access log lines, with variables such as `{{Time}}`.', 4096).default(''),
+  accessLogFormat: text('Format of access log lines, with variables such as `{{Time}}`.', 4096)
+    .default('')
+    .meta(logSyntax),
   accessLog: accessLogSchema
     .meta({ description: 'Which requests are logged, and with which fields. Defaults: the settings of the proxy.' })
     .optional(),

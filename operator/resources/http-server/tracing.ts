@@ -5,6 +5,8 @@ import { flag, integer, map, text } from '#proxy/common/primitives/schema/fields
 import { headerFormats } from '#proxy/common/contract/units/tracing.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { overriddenBy, needs } from '#proxy/common/primitives/schema/dependency.ts';
+import { literalText } from '#proxy/common/primitives/schema/syntax.ts';
 
 const limit = (description: string, fallback: number) => integer(description, -1, 1_000_000).default(fallback);
 const rate = z.number().min(0).max(1).meta({
@@ -52,7 +54,9 @@ const exporterSchema = z.strictObject({
         2048,
       ).optional(),
       username: text('User name.').optional(),
-      password: sourced(text('Password.').meta({ secret: true })).optional(),
+      password: sourced(text('Password.').meta({ secret: true }))
+        .optional()
+        .meta(needs('username')),
     })
     .meta({ description: 'Export to Jaeger by its Thrift protocols. Jaeger also takes OTLP.' })
     .optional(),
@@ -90,7 +94,9 @@ export const tracingSchema = z
       text('Value.', 4096),
       64,
       'Attributes of the service, which are exported with every span; 8,192 characters in all.',
-    ).default({}),
+    )
+      .default({})
+      .meta(literalText('write a fixed value, which describes the service')),
     tags: map(text('Value.', 4096), 64, 'Older name of `attributes`.').default({}),
     spanLimits: spanLimitsSchema.meta({ description: 'Limits for each span.' }).optional(),
     sampleRate: rate.optional(),
@@ -114,7 +120,8 @@ export const tracingSchema = z
       .optional(),
     zipkin: zipkinSchema
       .meta({ description: 'Older form of `exporter.zipkin`, with `b3` as the default format.' })
-      .optional(),
+      .optional()
+      .meta(overriddenBy(['exporter'], 'move its URL to `exporter.zipkin.endpoint`')),
   })
   .meta({ description: 'Distributed tracing.' });
 

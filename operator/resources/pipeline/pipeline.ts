@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { onlyGroups } from '#proxy/common/primitives/schema/syntax.ts';
 import { stepFields } from '#proxy/filters/schemas.ts';
 import type { ResourceKind } from '../kind.ts';
 import { policySchema } from './resilience.ts';
@@ -30,7 +31,8 @@ const branchNodeSchema = z
       .refine((path) => /^\/[^{}#]*$/.test(path.replace(/\$\{\w+\}/g, '')), {
         error: 'a path such as `/users/$1` or `/orders?user=$1`',
       })
-      .optional(),
+      .optional()
+      .meta(onlyGroups),
   })
   .meta({ description: 'A node of the branch. `jumpIf` only names nodes of the same branch.' });
 

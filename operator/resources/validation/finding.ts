@@ -24,7 +24,17 @@ export interface Finding extends Statement {
 /** Maximum number per object. The last one contains the number of further findings. */
 const maxFindings = 64;
 
+/** These warnings refuse nothing, so they have a limit of their own and never displace a finding that does. */
+function isAdvice({ code }: Finding): boolean {
+  return code === 'FieldWithoutEffect' || code === 'UnsupportedSyntax';
+}
+
 export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): Diagnostic[] {
+  if (findings.length <= maxFindings) return bounded(object, findings);
+  return [...Map.groupBy(findings, isAdvice).values()].flatMap((some) => bounded(object, some));
+}
+
+function bounded(object: ObjectKey, findings: readonly Finding[]): Diagnostic[] {
   const { kind, namespace, name } = object;
   const origin = { kind, namespace, name };
   const shown = findings

@@ -10,6 +10,7 @@ import { metaOf, shapeOf, walkFields, type FieldMeta } from '#proxy/common/primi
 import type { Facts } from '#proxy/common/contract/diagnostics.ts';
 import { formatPath, type FieldPath, type Finding } from './finding.ts';
 import { placeholderWarning } from './placeholder.ts';
+import { addFieldWarnings } from './field-warnings.ts';
 
 export interface InspectOptions {
   /** Schema in which to search for misplaced fields. */
@@ -24,11 +25,12 @@ export function inspect(
   schema: z.ZodType,
   value: unknown,
   options: InspectOptions,
-): { value: unknown; findings: Finding[] } {
-  const walk: Walk = { root: options.root, inactive: options.inactive, findings: [], unknown: 0 };
+): { value: unknown; findings: Finding[]; warnings: Finding[] } {
+  const walk: Walk = { root: options.root, inactive: options.inactive, findings: [], warnings: [], unknown: 0 };
   return {
     value: inspectNode(walk, schema, value, { path: options.at, pattern: '', restricts: false }),
     findings: walk.findings,
+    warnings: walk.warnings,
   };
 }
 
@@ -36,6 +38,8 @@ interface Walk {
   readonly root: z.ZodType;
   readonly inactive: ReadonlyMap<string, boolean>;
   readonly findings: Finding[];
+  /** Findings of field-warnings.ts, which only make sense if the value turns out to be valid. */
+  readonly warnings: Finding[];
   /** Number of unknown fields so far. */
   unknown: number;
 }
@@ -144,6 +148,7 @@ function inspectMembers(
     const message = Object.hasOwn(written, name) ? null : (metaOf(field).whenAbsent?.(written) ?? null);
     if (message !== null) walk.findings.push({ code: 'WeakDefault', path: place.path, message });
   }
+  addFieldWarnings(shape.fields, written, place.path, walk.warnings);
   return written;
 }
 

@@ -42,10 +42,17 @@ export function readFields<S extends z.ZodType>(schema: S, value: unknown, optio
   );
   const inspected = inspect(schema, value, { at, root, inactive });
   const parsed = schema.safeParse(inspected.value);
-  if (parsed.success) return { value: parsed.data, cleaned: inspected.value, findings: inspected.findings };
+  if (parsed.success) return { value: parsed.data, cleaned: inspected.value, findings: withWarnings(inspected) };
   const issues = wholeIssues(schema, inspected.value, parsed.error.issues);
   const found = issues.map((issue) => issueFinding(schema, inspected.value, issue, options.at));
   return { value: null, cleaned: inspected.value, findings: [...inspected.findings, ...found] };
+}
+
+/** A placeholder in a credential already has a more specific finding. */
+function withWarnings({ findings, warnings }: ReturnType<typeof inspect>): Finding[] {
+  if (warnings.length === 0) return findings;
+  const reported = new Set(findings.map(({ path }) => path.join('/')));
+  return [...findings, ...warnings.filter(({ path }) => !reported.has(path.join('/')))];
 }
 
 /** Reports errors inside a reference once, on the field that contains it. */

@@ -4,8 +4,15 @@ import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { overriddenBy, needsValue } from '#proxy/common/primitives/schema/dependency.ts';
+import { literalText, literalValue } from '#proxy/common/primitives/schema/syntax.ts';
 import { sourcedHeaderMap } from '#proxy/toolkit/fields/header-schema.ts';
-import { consumerSelector, identityClaim, modelAccessFields } from '#proxy/toolkit/consumers/schema.ts';
+import {
+  consumerSelector,
+  identityClaim,
+  modelAccessFields,
+  onlyTrailingStar,
+} from '#proxy/toolkit/consumers/schema.ts';
 import { mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { isServerUrl, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 import { providerTypes } from './providers/presets.ts';
@@ -27,7 +34,10 @@ const providerSchema = z.strictObject({
     .optional(),
   service: poolSchema.shape.service,
   apiKey: key('Key of the provider.').optional(),
-  headers: sourcedHeaderMap('Further headers for the provider.').meta({ secret: true }).optional(),
+  headers: sourcedHeaderMap('Further headers for the provider.')
+    .meta({ secret: true })
+    .optional()
+    .meta(literalText('write a fixed value, or use `valueFrom`')),
   formats: list(
     z.enum(['openai', 'anthropic']).meta({ description: 'A format.' }),
     2,
@@ -39,9 +49,14 @@ const providerSchema = z.strictObject({
     .refine((value) => /^(?:https:\/\/)?[a-zA-Z][a-zA-Z\d.-]*[a-zA-Z]\/?$/.test(value), {
       error: 'a host such as `shop.openai.azure.com`',
     })
-    .optional(),
-  deploymentID: name('For Azure: the deployment. Without it, the model selects one.').optional(),
-  apiVersion: name('For Azure with `deploymentID`: the version of the API. Default: 2024-10-21.').optional(),
+    .optional()
+    .meta(overriddenBy(['baseURL'])),
+  deploymentID: name('For Azure: the deployment. Without it, the model selects one.')
+    .optional()
+    .meta(needsValue('providerType', ['azure'])),
+  apiVersion: name('For Azure with `deploymentID`: the version of the API. Default: 2024-10-21.')
+    .optional()
+    .meta(needsValue('providerType', ['azure'])),
   timeout: durationField('Time until a response starts.').default('10m'),
   idleTimeout: durationField('How long the provider may be silent.').default('10m'),
   maxConcurrentRequests: poolSchema.shape.maxConcurrentRequests,
@@ -89,7 +104,7 @@ const fallbackSchema = z.strictObject({
 });
 
 const modelSchema = z.strictObject({
-  name: requiredText('What clients send as `model`. A trailing `*` matches any rest.', 256),
+  name: requiredText('What clients send as `model`. A trailing `*` matches any rest.', 256).meta(onlyTrailingStar),
   targets: list(
     fallbackSchema.extend({ weight: integer('Its share of the requests.', 1, 1_000_000).default(1) }),
     16,
@@ -105,7 +120,9 @@ const consumerSchema = z.strictObject({
     requiredText('A user name, or a value of `identityClaim`.', 512),
     1024,
     "Who it is according to a Validator. Only counts in pipelines of the controller's namespace.",
-  ).default([]),
+  )
+    .default([])
+    .meta(literalValue('list each identity')),
   ...modelAccessFields,
 });
 

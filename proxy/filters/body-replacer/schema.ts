@@ -2,12 +2,15 @@ import { z } from 'zod';
 import { harmless } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { onlyVariablesInBody, lacks } from '#proxy/common/primitives/schema/syntax.ts';
 import { compressionEvents, compressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
 
 const replacement = z
   .strictObject({
-    text: requiredText('Text to find, in any case of ASCII letters. It may have variables.', 4096),
-    with: text('Text to write instead. It may have variables.', 16_384),
+    text: requiredText('Text to find, in any case of ASCII letters. It may have variables.', 4096).meta(
+      lacks([/\(\.[*+]\??\)/], 'is searched as plain text, not as a regular expression; list each text in full'),
+    ),
+    with: text('Text to write instead. It may have variables.', 16_384).meta(onlyVariablesInBody),
   })
   .meta({ description: 'A replacement.' });
 

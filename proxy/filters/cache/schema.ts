@@ -12,6 +12,7 @@ export const cacheSchema = defineFilterSchema({
   results: [],
   role: 'adaptor',
   access: { memoryCache: cacheAccess },
+  guesses: { proxycache: '', memorycache: '' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

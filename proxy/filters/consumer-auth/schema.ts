@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { each, harmless, noDirection, weakerIfSet } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { plainName } from '#proxy/common/primitives/schema/syntax.ts';
 import { consumerSelector, identityClaim, selectorAccess } from '#proxy/toolkit/consumers/schema.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 
@@ -12,8 +13,8 @@ const keyPlace = z
       .refine((word) => /^[\w-]+$/.test(word), { error: 'one word, such as `Token`' })
       .meta({ since: 21 })
       .optional(),
-    query: requiredText('A query parameter.', 256).optional(),
-    cookie: requiredText('A cookie.', 256).optional(),
+    query: requiredText('A query parameter.', 256).optional().meta(plainName),
+    cookie: requiredText('A cookie.', 256).optional().meta(plainName),
   })
   .refine(({ scheme: _scheme, ...place }) => Object.keys(place).length === 1, {
     error: 'one of `header`, `query` and `cookie`',
@@ -59,7 +60,7 @@ export const consumerAuthSchema = defineFilterSchema({
   removedHeaders: ({ consumerHeader }) => [consumerHeader],
   authentication: ({ consumerHeader }) => ({ userHeaders: [consumerHeader] }),
   usesConsumers: () => true,
-  guesses: { consumer: '', consumers: '', quota: '' },
+  guesses: { keyauth: '', consumer: '', consumers: '', quota: '' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.4.0',

@@ -13,7 +13,7 @@ import {
 } from '#proxy/common/contract/access.ts';
 import { flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
-import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
+import { headerPattern } from '#proxy/toolkit/fields/header-schema.ts';
 import { originRemedy } from './origins.ts';
 
 const origin = requiredText('Origin, such as `https://shop.example`. May contain one `*` as a wildcard.').refine(
@@ -29,7 +29,7 @@ const spec = z.strictObject({
     .default(['GET', 'HEAD', 'POST'])
     .meta({ restricts: true }),
   allowedHeaders: list(
-    headerName('Header name, or `*` for any.'),
+    headerPattern('Header name, or `*` for any.'),
     256,
     'Request headers that scripts may set; empty allows `Accept`, `Content-Type` and `X-Requested-With`.',
   )
@@ -37,7 +37,7 @@ const spec = z.strictObject({
     .meta({ restricts: true }),
   allowCredentials: flag('Allows cookies and other credentials. Ignored while any origin is allowed.').default(false),
   exposedHeaders: list(
-    headerName('Header name, or `*` for all.'),
+    headerPattern('Header name, or `*` for all.'),
     256,
     'Response headers that scripts may read.',
   ).default([]),

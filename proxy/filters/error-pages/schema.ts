@@ -5,6 +5,7 @@ import { harmless } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { lacks } from '#proxy/common/primitives/schema/syntax.ts';
 import { contentTypePattern } from '#proxy/toolkit/compression/compression-schema.ts';
 import { poolSchema, serviceRefSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
@@ -34,16 +35,22 @@ const pageSchema = z
       .enum(['any', 'gateway', 'backend'])
       .meta({ description: 'Whose errors get this page. Those of filters count as `gateway`.' })
       .default('any'),
-    body: sourced(
-      text('The page, with placeholders. With `service`, it is used when that fails.', maxPageBytes),
-    ).optional(),
+    body: sourced(text('The page, with placeholders. With `service`, it is used when that fails.', maxPageBytes))
+      .optional()
+      .meta(
+        lacks(
+          [/\{\{ ?\.[\w.]{1,80} ?\}\}|%RESPONSE_CODE%/],
+          'is sent as it is; write a placeholder such as `${status}`',
+        ),
+      ),
     contentType: requiredText('`Content-Type` of `body`.', 256)
       .refine((type) => /^[\w.+-]+\/[\w.+-]+(?: *;[ -~]*)?$/.test(type), { error: 'a media type such as `text/html`' })
       .default('text/html; charset=utf-8'),
     service: serviceRefSchema.meta({ description: 'Kubernetes Service that renders the page.' }).optional(),
     path: requiredText('Path to request from `service`. It may contain `${status}`. Default: `/`.', 2048)
       .refine((path) => /^\/[!-"$-~]*$/.test(path), { error: 'a path such as `/errors/${status}.html`' })
-      .optional(),
+      .optional()
+      .meta(lacks([/(?<!\$)\{\w+\}|\$status/], 'is sent as it is; write `${status}`')),
   })
   .meta({ description: 'A page.' });
 

@@ -7,6 +7,7 @@ import { flag, integer, list, requiredText, text } from '#proxy/common/primitive
 import { compile, maxPatternLength, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
 import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { lacks, variable } from '#proxy/common/primitives/schema/syntax.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
@@ -88,7 +89,7 @@ export const fileServerSchema = defineFilterSchema({
     root: requiredText(
       'Folder with the files, on the machine or in the container of the proxy. A relative path starts in its working directory, or else beside the manifest. In a cluster it must be below a folder in `--file-roots`.',
       4096,
-    ),
+    ).meta(lacks([variable], 'is taken as the name of a folder; use one FileServer for each folder')),
     index: list(
       requiredText('Name of a file.', 255).refine((name) => !/[/\0]/.test(name), { error: 'a file name without `/`' }),
       16,
@@ -110,7 +111,9 @@ export const fileServerSchema = defineFilterSchema({
       }),
       32,
       'Files to look for, in this order. `{path}` is the path of the request. `=404 not found` sets the response if none exists.',
-    ).default([]),
+    )
+      .default([])
+      .meta(lacks([variable], 'is taken as a file name; write `{path}` for the path of the request')),
     rewrite: text('Regular expression and replacement for the path, separated by a space.', maxPatternLength)
       .refine((rule) => rule === '' || whyNoRegexp(rewriteOf(rule).match) === '', {
         error: 'a regular expression in RE2 syntax, a space and the replacement, such as `^/docs/(.*) /$1`',

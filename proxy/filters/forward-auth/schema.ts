@@ -15,6 +15,7 @@ import {
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { onlyVariables, lacks } from '#proxy/common/primitives/schema/syntax.ts';
 import { checkOneLine, headerName, sourcedHeaderMap } from '#proxy/toolkit/fields/header-schema.ts';
 import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
@@ -31,7 +32,9 @@ export const maxForwardedBody = 16 * 1024 * 1024;
 
 const cache = z
   .strictObject({
-    key: requiredText('Text with variables that identifies a session, such as `$cookie_session`.', maxTextLength),
+    key: requiredText('Text with variables that identifies a session, such as `$cookie_session`.', maxTextLength).meta(
+      lacks([/^[^$]+$/], 'has no variable, so it does not tell sessions apart; write one such as `$cookie_session`'),
+    ),
     durations: map(durationField('Maximum age.'), 128, 'How long to keep a verdict, by status code or `any`.').refine(
       (durations) => Object.keys(durations).every((status) => /^([2-4]\d\d|any)$/.test(status)),
       { error: 'a map whose keys are status codes from 200 to 499, or `any`' },
@@ -40,10 +43,11 @@ const cache = z
   .meta({ description: 'Reuses verdicts of the server.' });
 
 const spec = z.strictObject({
-  url: requiredText('URL to ask. Its path and query may have variables.', maxTextLength).refine(
-    (url) => splitAuthUrl(url) !== null,
-    { error: 'a URL without variables in its host and port, such as `http://127.0.0.1:4180/oauth2/auth`' },
-  ),
+  url: requiredText('URL to ask. Its path and query may have variables.', maxTextLength)
+    .refine((url) => splitAuthUrl(url) !== null, {
+      error: 'a URL without variables in its host and port, such as `http://127.0.0.1:4180/oauth2/auth`',
+    })
+    .meta(onlyVariables),
   service: serviceRefSchema
     .optional()
     .meta({ description: 'Kubernetes Service whose endpoints are asked instead of the host in `url`.', ...protects }),
@@ -69,7 +73,9 @@ const spec = z.strictObject({
   method: requiredText('Method of that request, or `$request_method`.', 32)
     .refine((method) => /^([A-Z]+|\$request_method)$/.test(method), { error: 'a method, such as `GET`' })
     .default('GET'),
-  headers: sourcedHeaderMap('Headers to set in that request, with variables. An empty value removes one.').default({}),
+  headers: sourcedHeaderMap('Headers to set in that request, with variables. An empty value removes one.')
+    .default({})
+    .meta(onlyVariables),
   sendHeaders: list(headerName('A header name.'), 128, "The client's headers that the server gets. Default: all.")
     .optional()
     .meta(protects),
@@ -84,8 +90,12 @@ const spec = z.strictObject({
     .optional()
     .meta({ since: 22 }),
   requireOk: flag('Only the status 200 admits a request. Other 2xx responses are failures.').optional().meta(protects),
-  variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.').default({}),
-  signIn: requiredText('URL, with variables, to which a 401 is redirected.', maxTextLength).optional(),
+  variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.')
+    .default({})
+    .meta(onlyVariables),
+  signIn: requiredText('URL, with variables, to which a 401 is redirected.', maxTextLength)
+    .optional()
+    .meta(onlyVariables),
   afterRewrites: flag(
     'Describes the URL after `rewriteTarget` and RequestAdaptors, instead of the one that the client asked for.',
   ).optional(),
@@ -96,7 +106,14 @@ const spec = z.strictObject({
     .enum(['always', 'success', 'never'])
     .meta({ description: "Which responses get the server's cookies. `success` means a status below 400." })
     .default('always'),
-  skipIf: text('Text with variables. Unless it is empty or `0`, the request is admitted without asking.').optional(),
+  skipIf: text('Text with variables. Unless it is empty or `0`, the request is admitted without asking.')
+    .optional()
+    .meta(
+      lacks(
+        [/^(?!0$|(?:\$\w+|\$\{[^{}]+\})+$).+/s],
+        'is never empty, so every request is admitted without asking; write only a variable that a Rewriter sets',
+      ),
+    ),
   timeout: durationField('Timeout until the response starts; with `grpc`, until it ends. 0 means 10s.').default('10s'),
   failureStatus: integer('Status for the client if the server fails.', 400, 599).default(503),
   cache: cache.optional(),
@@ -122,6 +139,7 @@ export const forwardAuthSchema = defineFilterSchema({
     cache: weakerIfSet,
     mtls: tlsAccess,
   },
+  guesses: { externalauth: '', extauth: '', authrequest: '' },
   status: 'stable',
   identifies: true,
   authentication: ({ copyHeaders }) => ({ userHeaders: copyHeaders }),

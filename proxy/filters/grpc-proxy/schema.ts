@@ -5,10 +5,11 @@ import { emptyAllowsAll, harmless, weakerIfAdded, weakerIfSet } from '#proxy/com
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { needsValue } from '#proxy/common/primitives/schema/dependency.ts';
 import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
 import { grpcHealthCheckSchema } from '#proxy/toolkit/pools/health-check-schema.ts';
-import { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
-import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { balancingPolicies, hashedHeader, ignoredWeights } from '#proxy/toolkit/pools/load-balance-schema.ts';
+import { checkMtls, mtlsSchema, needsTlsServer } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkMainPool, checkPool, type PoolFinding } from '#proxy/toolkit/pools/pool-rules.ts';
 import {
@@ -20,8 +21,9 @@ import {
   poolSchema,
   standbyField,
   type RequestMatcher,
+  matcherDependencies,
 } from '#proxy/toolkit/pools/pool-schema.ts';
-import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
+import { pathMatcherSchema, stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
 
 const serverSchema = z
   .strictObject({
@@ -53,15 +55,21 @@ const matcherSchema = z
       stringMatcherSchema,
       64,
       'Conditions on metadata, by name. One match is enough unless `matchAllHeaders` is set.',
-    ).default({}),
+    )
+      .default({})
+      .meta(matcherDependencies.conditions),
     matchAllHeaders: flag('Requires all conditions in `headers` to match.').default(false),
     methods: list(
-      stringMatcherSchema,
+      pathMatcherSchema,
       64,
       'Conditions on the method, such as `/shop.Orders/List`; one match is enough. If `headers` is set as well, both must match.',
-    ).default([]),
-    permil: integer('Calls to select out of 1,000, for policies other than `general`.', 1, 1000).optional(),
-    headerHashKey: text('Metadata to hash for `headerHash`.').optional(),
+    )
+      .default([])
+      .meta(matcherDependencies.conditions),
+    permil: integer('Calls to select out of 1,000, for policies other than `general`.', 1, 1000)
+      .optional()
+      .meta(matcherDependencies.permil),
+    headerHashKey: text('Metadata to hash for `headerHash`.').optional().meta(matcherDependencies.headerHashKey),
   })
   .meta({ description: 'Calls that a candidate pool handles.' });
 
@@ -75,9 +83,11 @@ const loadBalanceSchema = z
         description: 'How a server is selected. `forward` uses the address in the metadata `forwardKey`.',
       })
       .default('roundRobin'),
-    headerHashKey: text('Metadata to hash for `headerHash`.').optional(),
+    headerHashKey: text('Metadata to hash for `headerHash`.').optional().meta(hashedHeader),
     ...poolSchema.shape.loadBalance.unwrap().pick({ hashKey: true, slowStart: true }).shape,
-    forwardKey: text('Metadata with the address of the server, as `host:port`, for `forward`.').optional(),
+    forwardKey: text('Metadata with the address of the server, as `host:port`, for `forward`.')
+      .optional()
+      .meta(needsValue('policy', ['forward'], 'roundRobin')),
     forwardTo: list(
       requiredText('A host, a glob pattern or a network, with or without a port.', 300).refine(
         (entry) => compileAllowed([entry]) !== null,
@@ -87,13 +97,14 @@ const loadBalanceSchema = z
       'Servers that `forward` may reach. Default: all servers; in a cluster the list is required.',
     )
       .meta({ protects: true })
-      .default([]),
+      .default([])
+      .meta(needsValue('policy', ['forward'], 'roundRobin')),
   })
   .meta({ description: 'Load balancing between the servers.' });
 
 const grpcPoolSchema = z
   .strictObject({
-    servers: list(serverSchema, 1000, 'Servers by address.').default([]),
+    servers: list(serverSchema, 1000, 'Servers by address.').default([]).meta(ignoredWeights('servers')),
     service,
     serviceRegistry,
     serviceName,
@@ -126,7 +137,7 @@ const spec = z.strictObject({
   connectTimeout: durationField('Default for `connectTimeout` of the pools.').optional(),
   initConnsPerHost: integer('Has no effect: connections are opened when they are needed.', 0, limit).default(0),
   maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, limit).default(1024),
-  mtls: mtlsSchema.optional(),
+  mtls: mtlsSchema.optional().meta(needsTlsServer),
 });
 
 export const grpcProxySchema = defineFilterSchema({

@@ -11,6 +11,7 @@ import {
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, list, map, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { dottedName } from '#proxy/common/primitives/schema/syntax.ts';
 
 const narrows = { protects: true, restricts: true };
 
@@ -22,12 +23,17 @@ const part = z.strictObject({
     256,
   )
     .meta({ since: 24, protects: true })
-    .optional(),
+    .optional()
+    .meta(dottedName),
   optional: flag('If it fails, the answer is partial instead of an error.').default(false),
-  unwrap: requiredText('Takes only the value of this field, such as `data.items`.', 256).meta(narrows).optional(),
+  unwrap: requiredText('Takes only the value of this field, such as `data.items`.', 256)
+    .meta(narrows)
+    .optional()
+    .meta(dottedName),
   pick: list(requiredText('A field, such as `id` or `address.city`.', 256), 256, 'The fields to keep. Default: all.')
     .meta(narrows)
-    .optional(),
+    .optional()
+    .meta(dottedName),
   omit: list(
     requiredText('A field, such as `password` or `lines.cost`.', 256),
     256,

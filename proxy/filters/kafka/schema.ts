@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { group, harmless, noDirection, weakerIfSet, weakerIfUnset } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag } from '#proxy/common/primitives/schema/fields.ts';
+import { needs } from '#proxy/common/primitives/schema/dependency.ts';
 import {
   checkKafka,
   kafkaAcks,
@@ -17,7 +18,7 @@ const spec = z.strictObject({
   backend: kafkaBackend,
   topic: kafkaChoice('topic'),
   key: kafkaChoice('key').optional(),
-  partitioner: kafkaPartitioner.optional(),
+  partitioner: kafkaPartitioner.optional().meta(needs('key')),
   sync: flag('Responds when a broker has the message: 200, or 500 if that fails.').default(false),
   acks: kafkaAcks.optional(),
   tls: kafkaTls.optional(),

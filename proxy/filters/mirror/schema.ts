@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { group, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list } from '#proxy/common/primitives/schema/fields.ts';
-import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkMtls, mtlsSchema, needsTlsServer } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
 import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
@@ -22,7 +22,7 @@ const mirrorPool = poolSchema
 const spec = z.strictObject({
   pools: list(mirrorPool, 1, 'Exactly one pool, which receives the copies.').min(1),
   percent: z.number().min(0).max(100).meta({ description: 'Percentage of requests to copy, at random.' }).default(100),
-  mtls: mtlsSchema.optional(),
+  mtls: mtlsSchema.optional().meta(needsTlsServer),
 });
 
 export const mirrorSchema = defineFilterSchema({
@@ -32,6 +32,7 @@ export const mirrorSchema = defineFilterSchema({
   results: [],
   role: 'adaptor',
   access: { ...harmless('percent'), pools: group(noDirection, poolAccess), mtls: tlsAccess },
+  guesses: { requestmirror: '' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -2,19 +2,25 @@
 
 import { z } from 'zod';
 import { type Direction, weakerIf } from '#proxy/common/contract/access.ts';
-import { listOf } from '#proxy/common/primitives/mapping.ts';
+import { listOf, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, list, map, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { literalPath, literalText, literalBody } from '#proxy/common/primitives/schema/syntax.ts';
+import { firstMatchWins, type Requests } from '#proxy/toolkit/fields/first-match-schema.ts';
 import { headerMap } from '#proxy/toolkit/fields/header-schema.ts';
 import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
 
 const matchSchema = z
   .strictObject({
-    path: text('Matches exactly this path.', 4096).optional(),
-    pathPrefix: text('Matches paths that start with this text.', 4096).optional(),
+    path: text('Matches exactly this path.', 4096)
+      .optional()
+      .meta(literalPath({ prefix: 'pathPrefix', isExact: true })),
+    pathPrefix: text('Matches paths that start with this text.', 4096)
+      .optional()
+      .meta(literalPath({ prefix: 'pathPrefix' })),
     headers: map(
       stringMatcherSchema,
       64,
@@ -24,16 +30,20 @@ const matchSchema = z
   })
   .meta({ description: 'Requests that the rule answers; empty matches all.' });
 
+const useBuilder = 'respond with a ResponseBuilder, or with a Rewriter for variables';
+
 export const mockRuleSchema = z.strictObject({
   match: matchSchema.default({ headers: {}, matchAllHeaders: false }),
   code: statusCode('Status code of the response.', 200),
-  headers: headerMap('Headers of the response.').default({}),
-  body: sourced(text('Body of the response.', 1_048_576)).default(''),
+  headers: headerMap('Headers of the response.').default({}).meta(literalText(useBuilder)),
+  body: sourced(text('Body of the response.', 1_048_576)).default('').meta(literalBody(useBuilder)),
   delay: durationField('Delay before the response.').optional(),
 });
 
 const spec = z.strictObject({
-  rules: list(mockRuleSchema, 1000, 'Rules, tried in order; the first match answers.').default([]),
+  rules: list(mockRuleSchema, 1000, 'Rules, tried in order; the first match answers.')
+    .default([])
+    .meta(firstMatchWins(mockedRequests, 'put the narrower rule first')),
 });
 
 export const mockSchema = defineFilterSchema({
@@ -49,6 +59,7 @@ export const mockSchema = defineFilterSchema({
   neverPasses: ({ rules }) =>
     rules.some(({ match }) => !match.path && !match.pathPrefix && Object.keys(match.headers).length === 0),
   access: { rules: refusingRules },
+  guesses: { directresponse: '', requesttermination: '' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',
@@ -78,4 +89,13 @@ function covers(wide: Rule['match'], narrow: Rule['match']): boolean {
   const prefixOf = ({ path, pathPrefix }: Rule['match']): string => pathPrefix || (path ? '' : '/');
   const isBelow = (path = ''): boolean => path === '' || (prefixOf(wide) !== '' && path.startsWith(prefixOf(wide)));
   return isBelow(prefixOf(narrow)) && (narrow.path === wide.path || isBelow(narrow.path));
+}
+
+function mockedRequests({ match }: Mapping): Requests {
+  const { path, pathPrefix, headers } = mappingOf(match);
+  return {
+    exact: path,
+    prefix: pathPrefix || (path ? '' : '/'),
+    isNarrowed: Object.keys(mappingOf(headers)).length > 0,
+  };
 }

@@ -18,6 +18,8 @@ import { durationField, durationMs } from '#proxy/common/primitives/schema/durat
 import { flag, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
+import { literalPath, literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
+import { overriddenBy, needs } from '#proxy/common/primitives/schema/dependency.ts';
 import { headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 import {
   checkClaimHeaders,
@@ -45,8 +47,12 @@ const pathField = (description: string, example: string) =>
 
 const publicPath = z
   .strictObject({
-    path: pathField('Exact path.', '/manifest.json').optional(),
-    pathPrefix: pathField('This path and all paths below it. It matches whole segments.', '/hooks/').optional(),
+    path: pathField('Exact path.', '/manifest.json')
+      .optional()
+      .meta(literalPath({ prefix: 'pathPrefix', isExact: true })),
+    pathPrefix: pathField('This path and all paths below it. It matches whole segments.', '/hooks/')
+      .optional()
+      .meta(literalPath({ prefix: 'pathPrefix' })),
   })
   .refine(({ path, pathPrefix }) => (path === undefined) !== (pathPrefix === undefined), {
     error: 'either `path` or `pathPrefix`',
@@ -81,15 +87,23 @@ const spec = z.strictObject({
   service: providerServiceField(
     "Kubernetes Service that gets the gateway's own calls to the origin of `discovery`. Browsers still use the public URL.",
   ),
-  authorizationEndpoint: serverUrl('URL of the login page, for providers without OpenID Connect.').optional(),
-  tokenEndpoint: serverUrl('Token endpoint of such a provider.').optional(),
-  userinfoEndpoint: serverUrl('User info endpoint of such a provider.').optional(),
+  authorizationEndpoint: serverUrl('URL of the login page, for providers without OpenID Connect.')
+    .optional()
+    .meta(overriddenBy(['discovery'])),
+  tokenEndpoint: serverUrl('Token endpoint of such a provider.')
+    .optional()
+    .meta(overriddenBy(['discovery'])),
+  userinfoEndpoint: serverUrl('User info endpoint of such a provider.')
+    .optional()
+    .meta(overriddenBy(['discovery'])),
   redirectURI: requiredText(
     'URL of the gateway to which users return after logging in. Its path must lead to this filter. A path alone gets the scheme and host of each request.',
     2048,
-  ).refine((uri) => isServerUrl(uri) || /^\/(?!\/)[^\s?#\\]*$/.test(uri), {
-    error: 'a URL such as `https://shop.example/callback`, or a path such as `/callback`',
-  }),
+  )
+    .refine((uri) => isServerUrl(uri) || /^\/(?!\/)[^\s?#\\]*$/.test(uri), {
+      error: 'a URL such as `https://shop.example/callback`, or a path such as `/callback`',
+    })
+    .meta(literalUrl('write a fixed path, which gets the scheme and host of each request')),
   scopes: list(requiredText('Scope.'), 64, 'What the provider is asked for.')
     .min(1)
     .meta({ description: 'Scopes to ask for. Default: `openid profile email`, or `user` without `discovery`.' })
@@ -119,7 +133,8 @@ const spec = z.strictObject({
   logoutPath: pathField('Path that ends the session. It must lead to this filter.', '/logout').optional(),
   postLogoutRedirectURI: requiredText('URL that users get after the logout. Register it with the provider.', 2048)
     .refine(isServerUrl, { error: 'a URL such as `https://www.example/bye`' })
-    .optional(),
+    .optional()
+    .meta(needs('logoutPath')),
 });
 
 export type OidcSpec = z.infer<typeof spec>;

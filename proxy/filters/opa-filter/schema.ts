@@ -3,12 +3,14 @@ import { each, harmless, noDirection, weakerIfUnset } from '#proxy/common/contra
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag, requiredText, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { plainName } from '#proxy/common/primitives/schema/syntax.ts';
 
 const spec = z.strictObject({
   defaultStatus: statusCode('Status code of a refusal.', 200).default(403),
   includedHeaders: text('Request headers that the policy can see, separated by commas.', 4096)
     .default('')
-    .meta({ restricts: true }),
+    .meta({ restricts: true })
+    .meta(plainName),
   readBody: flag('Lets the policy see the request body, of up to 4 MiB.').default(false).meta({ restricts: true }),
   policy: sourced(
     requiredText(

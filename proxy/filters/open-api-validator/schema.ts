@@ -11,6 +11,7 @@ import {
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { flag, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { type Mapping } from '#proxy/common/primitives/mapping.ts';
 
 export const flagOrListFormat = 'boolean, or list of text';
 
@@ -43,7 +44,13 @@ const spec = z.strictObject({
     'With `verifiedSchemes`: the schemes that the server checks, with their scopes. The gateway passes anyone to their operations.',
   )
     .meta({ since: 21 })
-    .optional(),
+    .optional()
+    .meta({
+      dependency: ({ verifiedSchemes }: Mapping) =>
+        verifiedSchemes === undefined
+          ? 'has no effect, because `security` is ignored without `verifiedSchemes`; set that field too'
+          : null,
+    }),
   passPaths: list(passPath, 256, 'Paths that pass unchecked if the document lacks them.')
     .meta({ since: 21 })
     .optional(),

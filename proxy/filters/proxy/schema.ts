@@ -7,7 +7,7 @@ import { integer, list } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { compressionEvents, proxyCompressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
 import { cacheEvents, hasCache } from '#proxy/toolkit/cache/schema.ts';
-import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkMtls, mtlsSchema, needsTlsServer } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
 import { backendPoolSchema, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
@@ -26,7 +26,7 @@ const spec = z.strictObject({
     })
     .optional(),
   compression: proxyCompressionSchema.optional(),
-  mtls: mtlsSchema.optional(),
+  mtls: mtlsSchema.optional().meta(needsTlsServer),
   maxIdleConns: integer('Maximum idle connections in total.', 0, 1_000_000).default(10_240),
   maxIdleConnsPerHost: integer('Maximum idle connections per server.', 0, 1_000_000).default(1024),
   maxRedirection: integer(
@@ -64,6 +64,10 @@ export const proxySchema = defineFilterSchema({
   role: 'forwarder',
   sendsSteps: true,
   guesses: {
+    compress: 'compression',
+    timeout: 'pools[].timeout',
+    timelimiter: 'pools[].timeLimiterPolicy',
+    loadbalancer: 'pools[].loadBalance',
     reverseproxy: '',
     upstream: 'pools',
     retry: 'pools[].retryPolicy',

@@ -11,9 +11,12 @@ import {
   text,
 } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { plainName, dottedName } from '#proxy/common/primitives/schema/syntax.ts';
+import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { firstMatchWins, type Requests } from '#proxy/toolkit/fields/first-match-schema.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { checkRate, rateFields } from '#proxy/toolkit/pools/rate-schema.ts';
-import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
+import { pathMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
 import { rateLimiterAccess } from './access.ts';
 
 const limitBySchema = z
@@ -23,11 +26,13 @@ const limitBySchema = z
       .meta({ description: 'Counts by client address, for IPv6 by /64 network.' })
       .optional(),
     header: headerName('Counts by the value of this request header, such as an API key.').optional(),
-    cookie: requiredText('Counts by the value of this cookie.', 256).optional(),
+    cookie: requiredText('Counts by the value of this cookie.', 256).optional().meta(plainName),
     claim: requiredText(
       'Counts by this claim of the JWT that an earlier Validator has verified, such as `sub` or `org.id`.',
       256,
-    ).optional(),
+    )
+      .optional()
+      .meta(dottedName),
   })
   .refine((by) => Object.keys(by).length === 1, {
     error: 'one of `clientAddress: true`, `header`, `cookie` and `claim`',
@@ -72,14 +77,17 @@ const spec = z.strictObject({
   urls: list(
     z.strictObject({
       methods: methodList('Methods to match; empty matches any.').default([]),
-      url: stringMatcherSchema.meta({ description: 'Condition on the request path.' }),
+      url: pathMatcherSchema.meta({ description: 'Condition on the request path.' }),
       policyRef: text('Policy for this entry. Default: `defaultPolicyRef`.', 256).optional(),
     }),
     1000,
     'Requests to limit. The first matching entry applies; each entry has its own counter. Requests that match no entry are not limited.',
   )
     .min(1)
-    .meta({ protects: true, restricts: true }),
+    .meta({ protects: true, restricts: true })
+    .meta(
+      firstMatchWins(limitedRequests, 'put the narrower entry first, or use a second RateLimiter for a second limit'),
+    ),
   exemptIPs: list(
     cidrField('An address or network.'),
     10_000,
@@ -112,7 +120,7 @@ export const rateLimiterSchema = defineFilterSchema({
   // Proxies that do not know `mode` would enforce the limits.
   forOlderProxy: (limiter, minor) => (limiter.mode === 'log' && minor < 25 ? limitsNothing : limiter),
   selectors: ({ urls }) => urls,
-  guesses: { ratelimit: '', throttle: '' },
+  guesses: { requestratelimiter: '', ratelimit: '', throttle: '' },
   access: rateLimiterAccess,
   status: 'stable',
   untrusted: 'yes',
@@ -147,3 +155,8 @@ export const rateLimiterSchema = defineFilterSchema({
 
 export type RateLimiterSpec = z.infer<typeof spec>;
 export type LimitBy = z.infer<typeof limitBySchema>;
+
+function limitedRequests({ url, methods }: Mapping): Requests {
+  const { exact, prefix, regex } = mappingOf(url);
+  return { exact, prefix, regex, methods };
+}

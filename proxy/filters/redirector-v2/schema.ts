@@ -4,15 +4,23 @@ import { z } from 'zod';
 import { harmless, weakerIf } from '#proxy/common/contract/access.ts';
 import { flag, integer, text } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
+import { needsValue } from '#proxy/common/primitives/schema/dependency.ts';
 import { hostField, redirectCode } from '#proxy/toolkit/fields/url-schema.ts';
+
+const literal = literalUrl('use a Redirector, which inserts the groups of a regular expression');
 
 const path = z
   .strictObject({
     type: z
       .enum(['ReplaceFullPath', 'ReplacePrefixMatch'])
       .meta({ description: 'Replaces the whole path, or only the `pathPrefix` of the route.' }),
-    replaceFullPath: text('New path, for `ReplaceFullPath`.', 2048).optional(),
-    replacePrefixMatch: text('New prefix, for `ReplacePrefixMatch`.', 2048).optional(),
+    replaceFullPath: text('New path, for `ReplaceFullPath`.', 2048)
+      .optional()
+      .meta({ ...literal, ...needsValue('type', ['ReplaceFullPath']) }),
+    replacePrefixMatch: text('New prefix, for `ReplacePrefixMatch`.', 2048)
+      .optional()
+      .meta({ ...literal, ...needsValue('type', ['ReplacePrefixMatch']) }),
   })
   .refine(
     ({ type, replaceFullPath, replacePrefixMatch }) =>
@@ -45,6 +53,7 @@ export const redirectorV2Schema = defineFilterSchema({
     ...harmless('hostname', 'path', 'port', 'statusCode', 'always'),
     scheme: (before) => weakerIf(before === 'https'),
   },
+  guesses: { requestredirect: '' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

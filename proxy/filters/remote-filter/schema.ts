@@ -3,6 +3,7 @@ import { harmless, trustedUrl, weakerIfSet } from '#proxy/common/contract/access
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag } from '#proxy/common/primitives/schema/fields.ts';
+import { literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
 
 export const remoteFilterSchema = defineFilterSchema({
   kind: 'RemoteFilter',
@@ -27,7 +28,8 @@ export const remoteFilterSchema = defineFilterSchema({
         description: 'URL that gets the request and the response, as JSON by POST.',
         format: 'url',
         server: true,
-      }),
+      })
+      .meta(literalUrl('write a fixed URL, because the server gets the request as JSON')),
     timeout: durationField('Timeout until the whole reply has arrived. 0 means 30 seconds.').default('30s'),
     insecureSkipVerify: flag('Disables the verification of the server certificate.').default(false),
   }),

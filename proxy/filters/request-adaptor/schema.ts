@@ -4,6 +4,15 @@ import { z } from 'zod';
 import { each, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
+import { overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
+import {
+  firstOf,
+  literalUrl,
+  withoutQuery,
+  literalPath,
+  onlyGroups,
+  literalBody,
+} from '#proxy/common/primitives/schema/syntax.ts';
 import { codingFields, checkCoding } from '#proxy/toolkit/compression/coding-schema.ts';
 import { headerEditAccess } from '#proxy/toolkit/fields/header-access.ts';
 import { headerEditSchema, sourcedHeaderEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
@@ -22,26 +31,41 @@ const prefix = (description: string) =>
     error: 'a path that starts with `/`',
   });
 
+const newPath = firstOf(literalUrl('use `regexpReplace`, or print the path from `template`'), withoutQuery);
+const after = (...fields: string[]) =>
+  overriddenBy(fields, 'combine the changes in `replacePrefix` or `regexpReplace`');
+
 const pathSchema = z.strictObject({
-  replace: text('New path.', 2048).optional(),
-  addPrefix: prefix('Prefix to add to the path.').optional(),
-  trimPrefix: prefix('Prefix to remove from the path.').optional(),
+  replace: text('New path.', 2048).optional().meta(newPath),
+  addPrefix: prefix('Prefix to add to the path.')
+    .optional()
+    .meta({ ...newPath, ...after('replace') }),
+  trimPrefix: prefix('Prefix to remove from the path.')
+    .optional()
+    .meta({
+      ...literalPath({ prefix: 'trimPrefix', regexp: 'regexpReplace.regexp' }),
+      ...after('replace', 'addPrefix'),
+    }),
   replacePrefix: z
     .strictObject({
-      prefix: prefix('Prefix to replace. It matches whole segments: `/a` matches `/a/b`, but not `/ab`.'),
-      replace: text('New prefix. A slash at its end is ignored.', 2048).default(''),
+      prefix: prefix('Prefix to replace. It matches whole segments: `/a` matches `/a/b`, but not `/ab`.').meta(
+        literalPath({ prefix: 'prefix', regexp: 'regexpReplace.regexp' }),
+      ),
+      replace: text('New prefix. A slash at its end is ignored.', 2048).default('').meta(newPath),
     })
     .meta({ description: 'Replaces the first segments of the path.' })
-    .optional(),
+    .optional()
+    .meta(after('replace', 'addPrefix', 'trimPrefix')),
   regexpReplace: z
     .strictObject({
       regexp: regexpField('Regular expression to find in the decoded path (RE2 syntax).'),
-      replace: text('Replacement for each match. `$1` and `${name}` insert groups of the expression.', 2048).default(
-        '',
-      ),
+      replace: text('Replacement for each match. `$1` and `${name}` insert groups of the expression.', 2048)
+        .default('')
+        .meta(firstOf(onlyGroups, withoutQuery)),
     })
     .meta({ description: 'Replaces every match of a regular expression.' })
-    .optional(),
+    .optional()
+    .meta(after('replace', 'addPrefix', 'trimPrefix', 'replacePrefix')),
 });
 
 /** The fields that a template may also set. */
@@ -53,7 +77,7 @@ const changes = {
   host: hostField('New value of the `Host` header.').optional(),
   path: pathSchema.meta({ description: 'Changes the path. Only the first field that is set applies.' }).optional(),
   header: headerEditSchema.optional(),
-  body: text('New body.', 1_048_576).optional(),
+  body: text('New body.', 1_048_576).optional().meta(literalBody('print `body` from `template`')),
 };
 
 /** The output of a template. */
@@ -97,6 +121,14 @@ export const requestAdaptorSchema = defineFilterSchema({
     ...harmless('method', 'host', 'path', 'body', 'compress', 'decompress'),
     ...each(noDirection, 'sign', 'template', 'leftDelim', 'rightDelim'),
     header: headerEditAccess,
+  },
+  guesses: {
+    requesttransformer: '',
+    requestheadermodifier: 'header',
+    addrequestheader: 'header',
+    urlrewrite: 'path',
+    rewritepath: 'path',
+    stripprefix: 'path.trimPrefix',
   },
   status: 'stable',
   untrusted: 'yes',

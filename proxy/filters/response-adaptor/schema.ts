@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { each, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
+import { literalBody } from '#proxy/common/primitives/schema/syntax.ts';
 import { codingFields, checkCoding } from '#proxy/toolkit/compression/coding-schema.ts';
 import { headerEditAccess } from '#proxy/toolkit/fields/header-access.ts';
 import { headerEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
@@ -15,7 +16,7 @@ import {
 /** The fields that a template may also set. */
 const changes = {
   header: headerEditSchema.optional(),
-  body: text('New body.', 1_048_576).optional(),
+  body: text('New body.', 1_048_576).optional().meta(literalBody('print `body` from `template`')),
 };
 
 /** The output of a template. */
@@ -45,6 +46,7 @@ export const responseAdaptorSchema = defineFilterSchema({
     header: headerEditAccess,
     finalHeader: headerEditAccess,
   },
+  guesses: { responsetransformer: '', responseheadermodifier: 'finalHeader', addresponseheader: 'finalHeader' },
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

@@ -17,17 +17,33 @@ import {
 import { listOf } from '#proxy/common/primitives/mapping.ts';
 import { boundaryAddresses } from '#proxy/common/primitives/net/boundaries.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import {
+  onlyVariables,
+  firstOf,
+  withoutQuery,
+  onlyVariablesInBody,
+  lacks,
+} from '#proxy/common/primitives/schema/syntax.ts';
 import { overwrittenHeaders } from '#proxy/toolkit/fields/header-access.ts';
-import { headerName, headerToken } from '#proxy/toolkit/fields/header-schema.ts';
+import { headerName, headerToken, headerPattern } from '#proxy/toolkit/fields/header-schema.ts';
 
 const maxTextLength = 16_384;
 /** So high that a pipeline's size is the effective limit. One snippet directive can produce several steps. */
 const maxSteps = 32_768;
 
+const noOperators = lacks(
+  [/(?<=\$\w+ )(?:[=!]?=|!?~\*?)(?= )/],
+  'is plain text, not a test; use `equals` or `matches`',
+);
+
 const condition = z
   .strictObject({
-    value: text('Text with variables to test. Without a test, it must be neither empty nor `0`.').optional(),
-    equals: text('The value is exactly this text, which may have variables.', maxTextLength).optional(),
+    value: text('Text with variables to test. Without a test, it must be neither empty nor `0`.')
+      .optional()
+      .meta(firstOf(onlyVariables, noOperators)),
+    equals: text('The value is exactly this text, which may have variables.', maxTextLength)
+      .optional()
+      .meta(onlyVariables),
     matches: regexpField('The value matches. The groups become `$1` to `$9`, named groups variables.').optional(),
     within: list(cidrField('An address or network.'), 16_384, 'The value is an address in one of these.').optional(),
     chance: z
@@ -47,8 +63,8 @@ const condition = z
   .meta({ description: 'A condition.', protects: true });
 
 const header = {
-  name: headerName('Name of the header. When headers are removed, `*` matches any text.'),
-  value: text('New value, with variables. An empty value removes the header.', maxTextLength),
+  name: headerPattern('Name of the header. When headers are removed, `*` matches any text.'),
+  value: text('New value, with variables. An empty value removes the header.', maxTextLength).meta(onlyVariables),
 };
 
 const ownResults = [
@@ -69,12 +85,14 @@ const action = z
     set: z
       .strictObject({
         name: requiredText('Name of the variable, without `$`. `args` changes the query.', 256),
-        value: text('Its value, with variables.', maxTextLength),
+        value: text('Its value, with variables.', maxTextLength).meta(onlyVariables),
       })
       .meta({ description: 'Sets a variable, also for later filters.' }),
-    path: requiredText('New path, decoded, with variables. The query is kept.', maxTextLength),
-    query: text('New query without `?`, with variables.', maxTextLength),
-    target: requiredText('New path and query as they are sent, with variables.', maxTextLength),
+    path: requiredText('New path, decoded, with variables. The query is kept.', maxTextLength).meta(
+      firstOf(onlyVariables, withoutQuery),
+    ),
+    query: text('New query without `?`, with variables.', maxTextLength).meta(onlyVariables),
+    target: requiredText('New path and query as they are sent, with variables.', maxTextLength).meta(onlyVariables),
     maxBodySize: integer(
       'Refuses a request body with more bytes. It cannot raise the limit of the route.',
       0,
@@ -102,7 +120,7 @@ const action = z
           maxTextLength,
         ).optional(),
         matches: regexpField('Replaces the whole of a value that matches.').optional(),
-        with: text('The replacement, with variables and groups.', maxTextLength),
+        with: text('The replacement, with variables and groups.', maxTextLength).meta(onlyVariables),
       })
       .refine(({ prefix, matches }) => (prefix === undefined) !== (matches === undefined), {
         error: 'either `prefix` or `matches`',
@@ -114,9 +132,13 @@ const action = z
         location: text(
           'URL to redirect to, with variables. A path gets the scheme and host of the request.',
           maxTextLength,
-        ).optional(),
+        )
+          .optional()
+          .meta(onlyVariables),
         relative: flag('Leaves a `location` that is a path without scheme and host.').optional(),
-        body: text('Body, with variables. They are escaped for HTML, XML and JSON.', 65_536).optional(),
+        body: text('Body, with variables. They are escaped for HTML, XML and JSON.', 65_536)
+          .optional()
+          .meta(onlyVariablesInBody),
         contentType: text('Media type of the body. Default: `text/plain`.', 256).optional(),
         reason: text('Why the request is refused, for the access log.', 256).optional(),
       })

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { needs, overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
 import { clientAuthMethod } from '#proxy/toolkit/credentials/oauth-client-schema.ts';
 import { serverUrl } from '#proxy/toolkit/fields/url-text.ts';
 import { accessTokenSchema, checkJwt, type Finding } from './jwt-schema.ts';
@@ -13,13 +14,17 @@ export const defaultCacheDuration = '10s';
 const introspectionSchema = z.strictObject({
   endPoint: serverUrl('URL of the introspection endpoint (RFC 7662).'),
   clientId: text('Client ID of the gateway.').optional(),
-  clientSecret: sourced(text('Client secret of the gateway.', 16_384).meta({ secret: true })).optional(),
+  clientSecret: sourced(text('Client secret of the gateway.', 16_384).meta({ secret: true }))
+    .optional()
+    .meta(needs('clientId')),
   clientAuthMethod: clientAuthMethod.optional(),
   basicAuth: sourced(
     text('Base64 of `id:secret` for basic authentication. Only used without `clientId`.', 16_384).meta({
       secret: true,
     }),
-  ).optional(),
+  )
+    .optional()
+    .meta(overriddenBy(['clientId'])),
   insecureTls: flag('Disables the verification of the server certificate.').default(false),
   cacheDuration: durationField(
     'How long an answer is cached. A revoked token may be accepted for this time. `0s` asks for each request.',

@@ -4,6 +4,8 @@ import { z } from 'zod';
 import { defineFilterSchema, type FilterSchema, type ValueFinding } from '#proxy/common/contract/filter-schema.ts';
 import { flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
+import { type Mapping } from '#proxy/common/primitives/mapping.ts';
 import { wafAccess } from './access.ts';
 import { maxInspectedBytes, wafRuleFields } from './fields.ts';
 import { namesField, ruleFamilies, type RuleFamily } from './rules/exclusions.ts';
@@ -40,14 +42,24 @@ const method = requiredText('Method.', 32).refine((value) => /^[A-Z-]+$/.test(va
   error: 'a method in upper case',
 });
 
+const ofCoreRules = {
+  dependency: ({ loadOwaspCrs, owaspRules, customRules }: Mapping) =>
+    loadOwaspCrs === false && !isOn(owaspRules) && !isOn(customRules)
+      ? 'has no effect without the core rules; set `loadOwaspCrs: true`'
+      : null,
+};
+
 const spec = z.strictObject({
   mode: z.enum(['block', 'detect']).meta({ description: '`detect` only reports.' }).default('block'),
   ruleGroup: requiredText('Takes the rules from a WAFController.').meta({ protects: true }).optional(),
   ruleGroupName: requiredText('The same.').meta({ protects: true }).optional(),
   ...wafRuleFields,
-  paranoiaLevel: integer('Higher levels add stricter core rules.', 1, 4).default(1),
-  anomalyThreshold: integer('The score that refuses. A critical rule adds 5.', 1, 10_000).default(5),
-  allowedMethods: list(method, 32, 'The core rules refuse others.').min(1).default(['GET', 'HEAD', 'POST', 'OPTIONS']),
+  paranoiaLevel: integer('Higher levels add stricter core rules.', 1, 4).default(1).meta(ofCoreRules),
+  anomalyThreshold: integer('The score that refuses. A critical rule adds 5.', 1, 10_000).default(5).meta(ofCoreRules),
+  allowedMethods: list(method, 32, 'The core rules refuse others.')
+    .min(1)
+    .default(['GET', 'HEAD', 'POST', 'OPTIONS'])
+    .meta(ofCoreRules),
   exclusions: list(exclusion, 1000, 'Where a rule is off. `*` and `?` are wildcards.').default([]),
   maxBodySize: integer('Bytes. Default: `SecRequestBodyLimit`, or 128 KiB.', 1, maxInspectedBytes).optional(),
   uninspected: z

@@ -11,7 +11,8 @@ import {
   type SourcedText,
   type ValueSource,
 } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
+import { checkMtls, mtlsSchema, needsTlsServer } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
 import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
@@ -72,7 +73,9 @@ const spec = z.strictObject({
     sourced(text('Value.', 65_536), { secrets: true }),
     256,
     'Passed to `wasm_init`. For proxy-wasm, the configuration as a JSON object.',
-  ).default({}),
+  )
+    .default({})
+    .meta(overriddenBy(['configuration'])),
   configuration: sourced(
     text('For proxy-wasm: the configuration of the plug-in, instead of `parameters`.', 1_048_576).meta({
       secret: true,
@@ -80,7 +83,10 @@ const spec = z.strictObject({
   ).optional(),
   rootId: text('For proxy-wasm: the root context, if the module has several.', 253).optional(),
   pools: list(namedPool, 16, 'For proxy-wasm: the servers that the module may call.').optional(),
-  mtls: mtlsSchema.meta({ description: 'TLS to the `https` servers of `pools`.', protects: true }).optional(),
+  mtls: mtlsSchema
+    .meta({ description: 'TLS to the `https` servers of `pools`.', protects: true })
+    .optional()
+    .meta(needsTlsServer),
   timeout: durationField('CPU time of one run, at most 1s. Then it is stopped with `wasmError`.').default('100ms'),
   maxConcurrency: integer('Runs at the same time in one proxy. Others wait. Not for proxy-wasm.', 1, 1024).default(10),
   maxMemoryMiB: integer('Memory of the module in each data thread.', 1, 512).default(64),
@@ -114,6 +120,7 @@ export const wasmHostSchema = defineFilterSchema({
     pools: { ...poolAccess, name: noDirection },
     mtls: tlsAccess,
   },
+  guesses: { wasm: 'code', webassembly: 'code', proxywasm: 'code' },
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

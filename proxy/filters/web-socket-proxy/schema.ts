@@ -4,9 +4,11 @@ import { z } from 'zod';
 import { allowedNames, harmless, weakerIfSet } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
+import { ignoredWeights } from '#proxy/toolkit/pools/load-balance-schema.ts';
 import { compileGlob } from '#proxy/toolkit/fields/glob.ts';
 import { anyHealthCheckSchema, webSocketHealthCheckSchema } from '#proxy/toolkit/pools/health-check-schema.ts';
-import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
+import { checkMtls, mtlsSchema, needsTlsServer } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
 import {
@@ -17,6 +19,7 @@ import {
   type Pool,
   poolSchema,
   standbyField,
+  serverUrlSyntax,
 } from '#proxy/toolkit/pools/pool-schema.ts';
 
 const serverSchema = z
@@ -31,7 +34,8 @@ const serverSchema = z
         description:
           'URL of the server. `http` means `ws`, and `https` means `wss`. A path in it is prepended to the request path.',
         format: 'url',
-      }),
+      })
+      .meta(serverUrlSyntax),
     ...commonServerFields,
     keepHost: flag("Always sends the client's `Host` to this server.").default(false),
   })
@@ -43,7 +47,7 @@ const { service, serviceRegistry, serviceName, serverTags, loadBalance, filter }
 
 const webSocketPoolSchema = z
   .strictObject({
-    servers: list(serverSchema, 1000, 'Servers by URL.').default([]),
+    servers: list(serverSchema, 1000, 'Servers by URL.').default([]).meta(ignoredWeights('servers')),
     service,
     serviceRegistry,
     serviceName,
@@ -70,7 +74,8 @@ const webSocketPoolSchema = z
       'Hosts of websites whose pages may connect, besides the requested host itself. With `://` a pattern includes the scheme.',
     )
       .default([])
-      .meta({ restricts: true }),
+      .meta({ restricts: true })
+      .meta(overriddenBy(['insecureSkipVerify'], 'remove that field, which admits all websites')),
     insecureSkipVerify: flag('Lets pages of all websites connect. Certificates are not affected.').default(false),
     healthCheck: webSocketHealthCheckSchema.optional(),
     ...commonPoolFields,
@@ -86,7 +91,7 @@ const spec = z.strictObject({
     64,
     'Exactly one main pool, which has no `filter`, and any number of candidate pools.',
   ).min(1),
-  mtls: mtlsSchema.optional(),
+  mtls: mtlsSchema.optional().meta(needsTlsServer),
 });
 
 export const webSocketProxySchema = defineFilterSchema({

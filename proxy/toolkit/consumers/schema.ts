@@ -14,6 +14,7 @@ import {
 } from '#proxy/common/contract/access.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { dottedName, lacks } from '#proxy/common/primitives/schema/syntax.ts';
 
 const restricts = { protects: true, restricts: true };
 
@@ -28,6 +29,11 @@ const dollars = (period: string) =>
     .meta({ description: `Estimated cost in US dollars ${period}.`, ...restricts })
     .optional();
 
+export const onlyTrailingStar = lacks(
+  [/\*(?!$)|^\^|(?<!\w)\.\*$/],
+  'is compared as plain text; only a `*` at the end is a wildcard',
+);
+
 export const modelAccessFields = {
   models: list(
     requiredText('A name; a trailing `*` matches any rest.', 256),
@@ -35,7 +41,8 @@ export const modelAccessFields = {
     'The models that it may use. Default: all.',
   )
     .meta(restricts)
-    .optional(),
+    .optional()
+    .meta(onlyTrailingStar),
   budget: z
     .strictObject({
       tokensPerMinute: tokens('in a minute'),
@@ -65,7 +72,9 @@ export type ConsumerSelector = z.infer<ReturnType<typeof consumerSelector>>;
 export const identityClaim = requiredText(
   'Claim of a verified token that `identities` lists. It may be a list, such as `groups`.',
   256,
-).default('sub');
+)
+  .default('sub')
+  .meta(dottedName);
 
 const namesOrAll: AccessRule = (before, after, parents) => allowedNames(before ?? ['*'], after ?? ['*'], parents);
 const limit: AccessRule = (before, after) => weakerIf(Number(after ?? Infinity) > Number(before ?? Infinity));

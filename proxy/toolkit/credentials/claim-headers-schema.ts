@@ -3,13 +3,14 @@
 import type { AccessRule } from '#proxy/common/contract/access.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { dottedName } from '#proxy/common/primitives/schema/syntax.ts';
 import { byHeaderName } from '../fields/header-schema.ts';
 
 /** These headers carry the token, or frame and address the request. */
 const reserved = /^(?:authorization|cookie|host|connection|upgrade|te|content-length|transfer-encoding)$/i;
 
 export const claimHeadersField = byHeaderName(
-  requiredText('Name of a claim. Use dots for nested claims, as in `realm_access.roles`.'),
+  requiredText('Name of a claim. Use dots for nested claims, as in `realm_access.roles`.').meta(dottedName),
   "Request headers to set from verified claims, such as `X-User-Email: email`. The client's own headers of these names are always removed.",
 )
   .optional()
@@ -19,7 +20,8 @@ export const logUserField = requiredText(
   'Verified claim to write to the access log as the user, such as `email`. A password login logs its user name instead.',
 )
   .optional()
-  .meta({ since: 25 });
+  .meta({ since: 25 })
+  .meta(dottedName);
 
 export function checkClaimHeaders(headers: Readonly<Record<string, string>> = {}): [path: string, message: string][] {
   return Object.keys(headers)

@@ -5,15 +5,23 @@ import type { ValueFinding } from '#proxy/common/contract/filter-schema.ts';
 import { map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { plainName } from '#proxy/common/primitives/schema/syntax.ts';
 
 export const headerToken = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 // oxlint-disable-next-line no-control-regex -- not allowed in header values (RFC 9110 5.5)
 export const controlCharacter = /[\0-\x08\x0a-\x1f\x7f]/;
 
 export function headerName(description: string) {
-  return requiredText(description).refine((name) => headerToken.test(name), {
-    error: 'a header name, such as `X-User`',
-  });
+  return requiredText(description)
+    .refine((name) => headerToken.test(name), {
+      error: 'a header name, such as `X-User`',
+    })
+    .meta(plainName);
+}
+
+/** A header name in which `*` is a wildcard. */
+export function headerPattern(description: string) {
+  return headerName(description).meta({ syntax: undefined });
 }
 
 const headerValue = text('Header value.', 8192).refine((entry) => !controlCharacter.test(entry), {

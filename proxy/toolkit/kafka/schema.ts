@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { literalText } from '#proxy/common/primitives/schema/syntax.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { isTopic } from './topic.ts';
 import { checkMtls, mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
@@ -65,7 +66,9 @@ export function checkKafka(tls: KafkaSpec['tls'], fixedTopic = ''): [path: strin
 export function kafkaChoice(what: string) {
   return z
     .strictObject({
-      default: text(`The ${what} for requests without such a header.`).optional(),
+      default: text(`The ${what} for requests without such a header.`)
+        .optional()
+        .meta(literalText('take the value from a header with `dynamic`')),
       dynamic: z
         .strictObject({ header: headerName(`Request header that contains the ${what}.`) })
         .meta({ description: `Takes the ${what} from the request.` })

@@ -4,6 +4,8 @@ import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list, map, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { overriddenBy, needs } from '#proxy/common/primitives/schema/dependency.ts';
+import { literalText } from '#proxy/common/primitives/schema/syntax.ts';
 
 const headerMatchSchema = z.strictObject({
   name: text('Name of the header.'),
@@ -40,17 +42,25 @@ const requestSchema = z.strictObject({
     .enum(['http', 'https'])
     .meta({ description: 'Whether the check uses TLS. Default: as the server.' })
     .optional(),
-  uri: text('Path and query to request. Default: the path of the server URL.', 2048).optional(),
-  path: text('Older name of `uri`.', 2048).optional(),
-  method: text('Request method.', 32).default('GET'),
-  headers: map(
-    sourced(text('Value.', 8192), { secrets: true }),
-    64,
-    'Request headers; `Host` overrides the host.',
-  ).default({}),
-  body: text('Request body.', 65_536).optional(),
+  uri: text('Path and query to request. Default: the path of the server URL.', 2048)
+    .optional()
+    .meta(overriddenBy(['grpc'])),
+  path: text('Older name of `uri`.', 2048)
+    .optional()
+    .meta(overriddenBy(['grpc', 'uri'])),
+  method: text('Request method.', 32)
+    .default('GET')
+    .meta(overriddenBy(['grpc'])),
+  headers: map(sourced(text('Value.', 8192), { secrets: true }), 64, 'Request headers; `Host` overrides the host.')
+    .default({})
+    .meta(literalText('write a fixed value, because a check has no client')),
+  body: text('Request body.', 65_536)
+    .optional()
+    .meta(overriddenBy(['grpc'])),
   username: text('User for basic authentication.').optional(),
-  password: sourced(text('Password for basic authentication.').meta({ secret: true })).optional(),
+  password: sourced(text('Password for basic authentication.').meta({ secret: true }))
+    .optional()
+    .meta(needs('username')),
   match: healthMatchSchema.meta({ description: 'Conditions that a healthy response meets.' }).optional(),
 });
 
@@ -59,7 +69,9 @@ export const anyHealthCheckSchema = z.strictObject({
   interval: durationField('Interval between checks.').default('60s'),
   timeout: durationField('Timeout of a check.').default('3s'),
   fails: integer('Consecutive failures after which a server is unhealthy.', 1, 1000).default(1),
-  passes: integer('Consecutive successes after which it is healthy again.', 1, 1000).default(1),
+  passes: integer('Consecutive successes after which it is healthy again.', 1, 1000)
+    .default(1)
+    .meta(overriddenBy(['pass'])),
   pass: integer("Replaces `passes`; Easegress's manual uses this name.", 1, 1000).optional(),
   ...requestSchema.shape,
   http: requestSchema.meta({ description: 'Checks with a plain request. With `ws`, both must pass.' }).optional(),

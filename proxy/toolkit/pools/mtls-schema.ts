@@ -3,6 +3,8 @@
 import { z } from 'zod';
 import { base64Field, flag, list } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
+import { type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 
 export const mtlsSchema = z
   .strictObject({
@@ -54,3 +56,18 @@ export function checkMtls(mtls: z.infer<typeof mtlsSchema> | undefined): [path: 
   if (mtls === undefined || (mtls.certBase64 === undefined) === (mtls.keyBase64 === undefined)) return [];
   return [['mtls', 'only one of `certBase64` and `keyBase64` is set; set both']];
 }
+
+/** For `mtls` of a filter with `pools`. A Service, a registry or a health check may use TLS without saying so in a URL. */
+export const needsTlsServer = {
+  dependency({ mtls, pools, mirrorPool }: Mapping): string | null {
+    const { certBase64, rootCertBase64, serverName } = mappingOf(mtls);
+    const isPlain = ({ servers, service, serviceName, registries, standby, healthCheck }: Mapping): boolean =>
+      isOn(servers) &&
+      ![service, serviceName, registries, standby, healthCheck].some(isOn) &&
+      mappingsIn(servers).every(({ url }) => !/^(?:https|wss):/.test(textOf(url)));
+    return [certBase64, rootCertBase64, serverName].some(isOn) &&
+      mappingsIn([pools, mirrorPool ?? []].flat()).every(isPlain)
+      ? 'has no effect, because no server is called with TLS; begin their URLs with `https://`'
+      : null;
+  },
+};

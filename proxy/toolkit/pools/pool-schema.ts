@@ -14,10 +14,12 @@ import {
   statusCode,
   text,
 } from '#proxy/common/primitives/schema/fields.ts';
+import { needsValue } from '#proxy/common/primitives/schema/dependency.ts';
+import { plainName, literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
 import { proxyCompressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
-import { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
+import { pathMatcherSchema, stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';
 import { type HealthCheck, healthCheckSchema } from './health-check-schema.ts';
-import { loadBalanceSchema, outlierDetectionSchema } from './load-balance-schema.ts';
+import { ignoredWeights, loadBalanceSchema, olderHealthCheck, outlierDetectionSchema } from './load-balance-schema.ts';
 import { memoryCacheSchema } from '#proxy/toolkit/cache/schema.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
@@ -35,6 +37,10 @@ export const commonServerFields = {
   ).optional(),
 };
 
+export const serverUrlSyntax = literalUrl(
+  'the path of each request is appended, and a RequestAdaptor can change that path',
+);
+
 const serverSchema = z
   .strictObject({
     url: z
@@ -47,7 +53,8 @@ const serverSchema = z
         description:
           'URL of the server. A path in it is prepended to the request path. `h2c://` means HTTP/2 without TLS.',
         format: 'url',
-      }),
+      })
+      .meta(serverUrlSyntax),
     ...commonServerFields,
     keepHost: flag("Always sends the client's `Host` to this server.").default(false),
   })
@@ -66,6 +73,13 @@ export function asHttp(url: string): string {
   return url.startsWith('h2c:') ? `http:${url.slice('h2c:'.length)}` : url;
 }
 
+/** Which fields of a candidate pool's `filter` each of its policies reads. */
+export const matcherDependencies = {
+  conditions: needsValue('policy', ['general'], 'general'),
+  permil: needsValue('policy', ['random', 'ipHash', 'headerHash'], 'general'),
+  headerHashKey: { ...needsValue('policy', ['headerHash'], 'general'), ...plainName },
+};
+
 export const requestMatcherSchema = z
   .strictObject({
     policy: z
@@ -79,18 +93,24 @@ export const requestMatcherSchema = z
       stringMatcherSchema,
       64,
       'Conditions on request headers, by name. One match is enough unless `matchAllHeaders` is set.',
-    ).default({}),
+    )
+      .default({})
+      .meta(matcherDependencies.conditions),
     matchAllHeaders: flag('Requires all conditions in `headers` to match.').default(false),
     urls: list(
       z.strictObject({
         methods: methodList('Methods to match; empty matches any.').default([]),
-        url: stringMatcherSchema.meta({ description: 'Condition on the request path.' }),
+        url: pathMatcherSchema.meta({ description: 'Condition on the request path.' }),
       }),
       64,
       'Conditions on method and path; one match is enough. If `headers` is set as well, both must match.',
-    ).default([]),
-    permil: integer('Requests to select out of 1,000, for policies other than `general`.', 1, 1000).optional(),
-    headerHashKey: text('Header to hash for `headerHash`.').optional(),
+    )
+      .default([])
+      .meta(matcherDependencies.conditions),
+    permil: integer('Requests to select out of 1,000, for policies other than `general`.', 1, 1000)
+      .optional()
+      .meta(matcherDependencies.permil),
+    headerHashKey: text('Header to hash for `headerHash`.').optional().meta(matcherDependencies.headerHashKey),
   })
   .meta({ description: 'Requests that a candidate pool handles.' });
 
@@ -107,7 +127,7 @@ const tagsField = (description: string) => list(requiredText('A tag.', 256), 64,
 
 export const poolSchema = z
   .strictObject({
-    servers: list(serverSchema, 1000, 'Servers by URL.').default([]),
+    servers: list(serverSchema, 1000, 'Servers by URL.').default([]).meta(ignoredWeights('servers')),
     service: serviceRefSchema.meta({ description: 'Kubernetes Service whose endpoints are the servers.' }).optional(),
     serviceRegistry: text(`${registryWords} Its instances replace \`servers\` while there are any.`).optional(),
     serviceName: text('Name of the service in the registry.').optional(),
@@ -130,7 +150,7 @@ export const poolSchema = z
           'else HTTP/1.1. WebSockets and other upgrades use HTTP/1.1 with `auto` and are refused with `http2`.',
       })
       .optional(),
-    loadBalance: loadBalanceSchema.default({}),
+    loadBalance: loadBalanceSchema.default({}).meta({ dependency: olderHealthCheck }),
     filter: requestMatcherSchema
       .meta({ description: 'Makes this a candidate pool, which handles only matching requests.' })
       .optional(),
@@ -224,7 +244,11 @@ export function standbyField<Server extends z.ZodType>(server: Server) {
       service: standbyServiceSchema.optional(),
       servers: list(server, 1000, 'Servers of the standby.').optional(),
     })
-    .meta({ description: 'Takes the requests that reach no server of this pool.', since: 25 })
+    .meta({
+      description: 'Takes the requests that reach no server of this pool.',
+      since: 25,
+      ...ignoredWeights('standby', 'servers'),
+    })
     .optional();
 }
 

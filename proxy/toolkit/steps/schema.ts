@@ -6,6 +6,7 @@ import { stepLimits, stepMethods, stepResults } from '#proxy/common/contract/uni
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list, map, requiredText, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourcedOrList } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { onlyTemplates } from '#proxy/common/primitives/schema/syntax.ts';
 import { checkOneLine, headerName, sourcedHeaderMap } from '#proxy/toolkit/fields/header-schema.ts';
 
 const parameter = sourcedOrList(
@@ -15,12 +16,17 @@ const parameter = sourcedOrList(
 
 const request = z.strictObject({
   method: z.enum(stepMethods).meta({ description: 'Method of the request.' }).default('GET'),
-  path: requiredText('Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.', 2048),
-  query: map(parameter, 64, 'Query parameters. Names and values are escaped.').optional(),
+  path: requiredText('Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.', 2048).meta(
+    onlyTemplates,
+  ),
+  query: map(parameter, 64, 'Query parameters. Names and values are escaped.').optional().meta(onlyTemplates),
   form: map(parameter, 64, 'Fields of a URL-encoded form, which is sent instead of `body`.')
     .meta({ guesses: ['formData', 'formParams', 'urlencoded'] })
-    .optional(),
-  headers: sourcedHeaderMap('Headers to set. Each value is a template, or a `valueFrom`.').optional(),
+    .optional()
+    .meta(onlyTemplates),
+  headers: sourcedHeaderMap('Headers to set. Each value is a template, or a `valueFrom`.')
+    .optional()
+    .meta(onlyTemplates),
   copyHeaders: list(headerName('A header name.'), 64, "Headers to copy from the client's request.").optional(),
   body: z
     .unknown()

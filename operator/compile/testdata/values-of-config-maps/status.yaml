@@ -2,6 +2,9 @@ Pipeline/default/broken:
   conditions: Accepted, ResolvedRefs False ValueNotFound, Programmed False Refused
   findings:
     - >-
+      warning FieldWithoutEffect spec.filters[0].rules: `rules` never applies its entry [1], because [0] matches those
+      requests first; put the narrower rule first
+    - >-
       error ValueNotFound spec.filters[0].rules[0].body.valueFrom.configMapKeyRef.name: ConfigMap default/nothing does
       not exist, so the pipeline answers 503; create it or correct the name, or set `references.configMaps: true` in
       the values of the chart

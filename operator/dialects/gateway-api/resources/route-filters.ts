@@ -2,24 +2,27 @@
 
 import { z } from 'zod';
 import { backendObjectRefSchema, hostname, localRefSchema, port } from './shared.ts';
+import { literalText, plainName, literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
 
 export const headerName = z
   .string()
   .max(256)
   .refine((text) => /^[\w!#$%&'*+.^`|~-]+$/.test(text), 'a name without spaces or separators, such as `X-Version`');
 
+const useRewriter = 'attach a Pipeline with a Rewriter, which has variables and groups';
+
 const headers = z
-  .array(z.strictObject({ name: headerName, value: z.string().max(4096) }))
+  .array(z.strictObject({ name: headerName, value: z.string().max(4096).meta(literalText(useRewriter)) }))
   .max(64)
   .default([]);
 const words = z.array(z.string().max(256)).max(64).default([]);
 
-const headerModifierSchema = z.strictObject({ set: headers, add: headers, remove: words });
+const headerModifierSchema = z.strictObject({ set: headers, add: headers, remove: words.meta(plainName) });
 
 const pathModifierSchema = z.strictObject({
   type: z.enum(['ReplaceFullPath', 'ReplacePrefixMatch']),
-  replaceFullPath: z.string().max(1024).optional(),
-  replacePrefixMatch: z.string().max(1024).optional(),
+  replaceFullPath: z.string().max(1024).optional().meta(literalUrl(useRewriter)),
+  replacePrefixMatch: z.string().max(1024).optional().meta(literalUrl(useRewriter)),
 });
 
 const mirrorSchema = z.strictObject({

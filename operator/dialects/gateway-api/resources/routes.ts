@@ -5,16 +5,44 @@ import { z } from 'zod';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { grpcActions, headerName, httpActions } from './route-filters.ts';
 import { type Faulty, gatewayApi, hostname, name, type ParentRef, parentRefSchema } from './shared.ts';
+import {
+  literalCondition,
+  literalPath,
+  plainRegexp,
+  type SyntaxCheck,
+} from '#proxy/common/primitives/schema/syntax.ts';
+
+/** For a text that is compared literally, unless the `type` beside it makes it a regular expression. */
+function byType(literal: { syntax: SyntaxCheck }): { syntax: SyntaxCheck } {
+  return {
+    syntax: (text, match) => (match['type'] === 'RegularExpression' ? plainRegexp : literal).syntax(text, match),
+  };
+}
+
+const valueSyntax = byType(literalCondition('use `type: RegularExpression`'));
+const pathSyntax = byType({
+  syntax(path, match) {
+    const fields = { prefix: 'type: PathPrefix, value', regexp: 'type: RegularExpression, value' };
+    // Compile reports a missing slash as an error.
+    return path.startsWith('/')
+      ? literalPath({ ...fields, isExact: match['type'] === 'Exact' }).syntax(path, match)
+      : null;
+  },
+});
 
 const matchType = z.enum(['Exact', 'RegularExpression']).default('Exact');
-const valueMatchSchema = z.strictObject({ type: matchType, name: headerName, value: z.string().max(4096) });
+const valueMatchSchema = z.strictObject({
+  type: matchType,
+  name: headerName,
+  value: z.string().max(4096).meta(valueSyntax),
+});
 const valueMatches = z.array(valueMatchSchema).max(64).default([]);
 
 const httpMatchSchema = z.strictObject({
   path: z
     .strictObject({
       type: z.enum(['Exact', 'PathPrefix', 'RegularExpression']).default('PathPrefix'),
-      value: z.string().max(1024).default('/'),
+      value: z.string().max(1024).default('/').meta(pathSyntax),
     })
     .prefault({}),
   headers: valueMatches,
@@ -26,8 +54,8 @@ const grpcMatchSchema = z.strictObject({
   method: z
     .strictObject({
       type: matchType,
-      service: z.string().max(1024).optional(),
-      method: z.string().max(1024).optional(),
+      service: z.string().max(1024).optional().meta(valueSyntax),
+      method: z.string().max(1024).optional().meta(valueSyntax),
     })
     .optional(),
   headers: valueMatches,

@@ -6,6 +6,7 @@ import { entries, referenceKey } from '#operator/resources/references.ts';
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { literalValue } from '#proxy/common/primitives/schema/syntax.ts';
 import { modelAccessFields } from '#proxy/filters/schemas.ts';
 
 const restricts = { protects: true, restricts: true };
@@ -56,7 +57,9 @@ const consumerSchema = z.strictObject({
     requiredText("A user name, or a value of the filter's `identityClaim`.", 256),
     64,
     'Who it is according to a Validator.',
-  ).default([]),
+  )
+    .default([])
+    .meta(literalValue('list each identity')),
   disabled: flag('Refuses its requests with 403.').meta(restricts).optional(),
   ...modelAccessFields,
 });

@@ -7,6 +7,7 @@ import { asyncSchema, coldStartSchema, functionRetrySchema, requestChangesSchema
 import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, map, methodList, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
+import { literalPath } from '#proxy/common/primitives/schema/syntax.ts';
 import { defaultClassName } from '#operator/resources/class-name.ts';
 import { templateFields } from './template.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -45,7 +46,8 @@ export const routeSchema = z.strictObject({
     .default([]),
   path: pathField('Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`.')
     .optional()
-    .meta({ restricts: true }),
+    .meta({ restricts: true })
+    .meta(literalPath({ prefix: 'path' })),
   pathType: z
     .enum(['Prefix', 'Exact'])
     .meta({ description: 'Whether paths below `path` also match, as in an Ingress.' })

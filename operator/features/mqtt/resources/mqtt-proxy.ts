@@ -7,6 +7,7 @@ import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { dottedName } from '#proxy/common/primitives/schema/syntax.ts';
 import { httpServerSchema, type HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { portLimitsSchema } from '#operator/resources/http-server/port-limits.ts';
@@ -151,7 +152,8 @@ export const mqttProxySchema = z.strictObject({
     .optional(),
   usernameClaim: requiredText('If the password is a JSON Web Token, this claim of it replaces the user name.', 256)
     .meta(protects)
-    .optional(),
+    .optional()
+    .meta(dottedName),
   brokerMode: flag('Delivers the messages of clients to subscribers. Otherwise only pipelines get them.').default(
     false,
   ),

@@ -26,6 +26,18 @@ export const valueDiagnostics = {
     cause: 'The object is accepted, but the value is ignored in whole or in part, or cannot have the intended effect.',
     remedy: 'Change the value as the message suggests.',
   },
+  FieldWithoutEffect: {
+    severity: 'warning',
+    title: 'Field has no effect here',
+    cause: 'The field needs another field, or another field takes precedence.',
+    remedy: 'Change the field that the message names.',
+  },
+  UnsupportedSyntax: {
+    severity: 'warning',
+    title: 'Text is taken literally',
+    cause: 'The field does not support this kind of template, variable or wildcard.',
+    remedy: 'Use the syntax or field that the message names.',
+  },
   InputPending: {
     severity: 'info',
     title: 'Object waits for a changed Secret or ConfigMap',

@@ -7,6 +7,7 @@
 //   protects: true        restricts access, so an object is refused rather than served without it
 //   restricts: true       narrows what is accepted, as do the fields below it, so `validate` fails if one is misspelt
 //   whenAbsent: (..) =>   a warning for a default that hardly restricts
+//   dependency, syntax    warnings for a field that does not work as written; see dependency.ts and syntax.ts
 //   inactive: true        accepted, but not supported yet
 //   inactiveValues: [..]  the same for some values of an enumeration
 //   format                format of a text, for documentation and messages
@@ -14,6 +15,7 @@
 import { z } from 'zod';
 import { CidrError, CidrSet } from '../net/ip.ts';
 import { compile, maxPatternLength, RegexpError } from '../text/regexp.ts';
+import { plainRegexp } from './syntax.ts';
 
 export function text(description: string, max = 1024) {
   return z.string().max(max).meta({ description });
@@ -55,7 +57,7 @@ export function regexpField(description: string) {
       const reason = whyInvalid(() => compile(pattern));
       if (reason !== '') ctx.addIssue({ code: 'custom', message: `a regular expression in RE2 syntax (${reason})` });
     })
-    .meta({ description, format: 'regexp' });
+    .meta({ description, format: 'regexp', ...plainRegexp });
 }
 
 /** An IPv4 or IPv6 address or network. */

@@ -3,6 +3,8 @@
 // so results are cached for a schema's lifetime.
 
 import { z } from 'zod';
+import type { Dependency } from './dependency.ts';
+import type { SyntaxCheck } from './syntax.ts';
 
 export type Shape =
   | {
@@ -25,6 +27,8 @@ export interface FieldMeta {
   readonly restricts: boolean | undefined;
   /** Returns the warning for a mapping without this field, or null. */
   readonly whenAbsent: ((written: Readonly<Record<string, unknown>>) => string | null) | undefined;
+  readonly dependency: Dependency | undefined;
+  readonly syntax: SyntaxCheck | undefined;
   readonly inactive: boolean;
   readonly inactiveValues: readonly unknown[];
   /** For an inactive field: the alternative, as an imperative sentence. `` = none. */
@@ -83,8 +87,10 @@ function deriveMeta(schema: z.ZodType): FieldMeta {
     secret: found['secret'] === true,
     protects: found['protects'] === true,
     restricts: typeof found['restricts'] === 'boolean' ? found['restricts'] : undefined,
-    // The cast is safe because only our own schemas set this metadata.
+    // The casts are safe because only our own schemas set this metadata.
     whenAbsent: found['whenAbsent'] as FieldMeta['whenAbsent'],
+    dependency: found['dependency'] as FieldMeta['dependency'],
+    syntax: found['syntax'] as FieldMeta['syntax'],
     inactive: found['inactive'] === true,
     inactiveValues: Array.isArray(found['inactiveValues']) ? found['inactiveValues'] : [],
     instead: typeof found['instead'] === 'string' ? found['instead'] : '',

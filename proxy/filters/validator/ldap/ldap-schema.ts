@@ -5,6 +5,7 @@ import { readClientMaterial } from '#proxy/common/primitives/crypto/key-pair.ts'
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { base64Field, flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
 
 const attribute = (description: string): z.ZodString =>
   requiredText(description, 128).refine((name) => /^[a-z][\w.;-]*$/i.test(name), {
@@ -41,6 +42,8 @@ function isFilter(text: string): boolean {
   return rest === '\0';
 }
 
+const ofTls = overriddenBy(['skipTLS'], 'remove that field, with which passwords are sent in cleartext');
+
 export const ldapSchema = z.strictObject({
   host: requiredText('Host name or address.', 253)
     .refine((host) => /^[\w.:-]+$/.test(host), { error: 'a host name or address, such as `ldap.example`' })
@@ -60,14 +63,18 @@ export const ldapSchema = z.strictObject({
   skipTLS: flag('Does not use TLS, so passwords are sent in cleartext.').default(false),
   insecure: flag('Disables the verification of the server certificate.').default(false),
   serverName: requiredText('Name in the server certificate. Default: `host`.', 253).optional(),
-  certBase64: sourced(base64Field('Client certificate as base64-encoded PEM.'), { secrets: true }).optional(),
+  certBase64: sourced(base64Field('Client certificate as base64-encoded PEM.'), { secrets: true })
+    .optional()
+    .meta(ofTls),
   keyBase64: sourced(
     base64Field('Private key of the client certificate as base64-encoded PEM.').meta({ secret: true }),
   ).optional(),
   rootCertBase64: sourced(
     base64Field("CAs for the server certificate as base64-encoded PEM. Default: the system's CAs."),
     { secrets: true },
-  ).optional(),
+  )
+    .optional()
+    .meta(ofTls),
   cacheDuration: durationField('How long an answer is cached. `0s` asks for each request.').default('10s'),
 });
 

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, list, map, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 
 const literalSchema = z.strictObject({
@@ -60,7 +61,10 @@ export const signerFields = {
   headerHoisting: hoistingSchema
     .meta({ description: 'Headers that may be moved to the query of a signed URL.' })
     .optional(),
-  literal: literalSchema.meta({ description: 'Names and constants of the signature scheme.' }).optional(),
+  literal: literalSchema
+    .meta({ description: 'Names and constants of the signature scheme.' })
+    .optional()
+    .meta(overriddenBy(['apiProvider'])),
 };
 
 export const signerSchema = z.strictObject(signerFields).meta({ description: 'Signature of a request.' });

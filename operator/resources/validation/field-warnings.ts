@@ -1,0 +1,62 @@
+// Warns about valid fields that do not work as written, from what their schemas declare: a dependency on another field
+// (dependency.ts), or a syntax that the field lacks (syntax.ts). inspect.ts calls it for each mapping.
+
+import type { z } from 'zod';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
+import { absenceOf, metaOf, shapeOf } from '#proxy/common/primitives/schema/shape.ts';
+import type { ForeignSyntax, SyntaxCheck } from '#proxy/common/primitives/schema/syntax.ts';
+import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
+import { abridged } from '#proxy/common/primitives/text/wording.ts';
+import type { FieldPath, Finding } from './finding.ts';
+
+type Fields = Readonly<Record<string, z.ZodType>>;
+
+const declaringFields = new WeakMap<Fields, readonly [string, z.ZodType][]>();
+
+/** Adds the warnings about the members of `written`, which is at `at` and has not been validated, to `found`. */
+export function addFieldWarnings(fields: Fields, written: Mapping, at: FieldPath, found: Finding[]): void {
+  const declaring = getOrInsert(declaringFields, fields, () =>
+    Object.entries(fields).filter(([, field]) => metaOf(field).dependency ?? syntaxOf(field)),
+  );
+  for (const [name, field] of declaring) {
+    const value = written[name];
+    if (!isOn(value)) continue;
+    const unmet = metaOf(field).dependency?.(written, value) ?? null;
+    if (unmet !== null && !sameValue(value, absenceOf(field).fallback))
+      found.push({ code: 'FieldWithoutEffect', path: [...at, name], message: `\`${name}\` ${unmet}` });
+    const check = syntaxOf(field);
+    if (check === undefined) continue;
+    for (const [steps, text] of textsIn(field, value)) {
+      const foreign = typeof text === 'string' ? check(text, written) : null;
+      if (foreign === null) continue;
+      const isSecret =
+        metaOf(field).secret || metaOf(entryOf(field)).secret || isCredentialName(String(steps[0] ?? ''));
+      found.push(syntaxFinding([...at, name, ...steps], foreign, isSecret));
+    }
+  }
+}
+
+export function syntaxFinding(path: FieldPath, { found, effect }: ForeignSyntax, isSecret = false): Finding {
+  const name = abridged(String(path.findLast((step) => typeof step === 'string')), 80);
+  const shown = isSecret ? 'a placeholder or pattern (not shown)' : JSON.stringify(abridged(found, 80));
+  return { code: 'UnsupportedSyntax', path, message: `\`${name}\` has ${shown}, which ${effect}` };
+}
+
+/** A list or map can declare the syntax of its entries. */
+function syntaxOf(field: z.ZodType): SyntaxCheck | undefined {
+  return metaOf(field).syntax ?? metaOf(entryOf(field)).syntax;
+}
+
+function entryOf(field: z.ZodType): z.ZodType {
+  const shape = shapeOf(field);
+  return shape.type === 'list' ? shape.item : shape.type === 'map' ? shape.value : field;
+}
+
+function textsIn(field: z.ZodType, value: unknown): (readonly [FieldPath, unknown])[] {
+  if (Array.isArray(value)) return value.map((item: unknown, index) => [[index], item]);
+  if (shapeOf(field).type !== 'map') return [[[], value]];
+  return Object.entries(mappingOf(value)).map(([key, member]) => [[key], member]);
+}
