@@ -25,6 +25,7 @@ import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
 import type { OperatorSettings } from '#operator/startup/settings/settings.ts';
 import { registerWatchMetrics } from '#operator/control/sources/watch-metrics.ts';
 import { registerBugMetrics } from '#operator/control/compile-bugs.ts';
+import { registerMissingFilters } from '#operator/control/missing-filters.ts';
 import { registerChangeMetrics } from '#operator/control/changes/change-metrics.ts';
 import { startControl, type Control, type ControlOptions } from '#operator/control/control.ts';
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
@@ -170,6 +171,7 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: OpenedF
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
   registerChangeMetrics(metrics, control.history);
   registerBugMetrics(metrics, control.compiler);
+  registerMissingFilters(metrics, control.compiler);
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
   const certificateDeps = { store: control.store, metrics, clock: systemClock, wallClock, log };
   if (defaultCertificate !== '') run.use(watchDefaultCertificate(defaultCertificate, certificateDeps));

@@ -126,8 +126,11 @@ customFilters:
 defaultCertificate: ''
 # Namespaces to serve. Empty: all. If set, the operator has Roles in these namespaces and no cluster-wide permissions. The
 # chart then installs no CRDs, IngressClass or webhook: an administrator must apply the CRDs first, and Ingresses are
-# selected by the name of their class.
+# selected by the name of their class. GlobalFilters in the namespace of the release are always read.
 watchNamespaces: []
+# GlobalFilters in the namespace of the release, without which Ingresses respond with 503: NAME for all classes, or
+# CLASS=NAME for one (docs/guides/attach-filters.md#require-a-filter).
+requiredFilters: []
 # trusted: all namespaces may use the same hosts, and server URLs may lead to any Service. strict: hosts, Services and Pods
 # of other namespaces need a ReferenceGrant. Use strict if namespaces belong to different teams.
 tenancy: trusted

@@ -354,6 +354,14 @@ groups:
           summary: "The operators refuse the token of a proxy, so its configuration is no longer updated."
           description: "If the ServiceAccount of {{ or $labels.pod $labels.instance }} was created again, replace the Pod."
           runbook_url: docs/operations/availability.md#when-the-operator-misses-changes
+      - alert: EasegressRequiredFilterMissing
+        expr: max by (namespace, object_namespace, name) (easegress_operator_required_filter_missing_routes) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Routes answer 503, because a GlobalFilter that their class or Gateway requires is missing."
+          description: "Restore GlobalFilter {{ $labels.object_namespace }}/{{ $labels.name }} or its targets. `easegress status` names the routes."
+          runbook_url: docs/guides/attach-filters.md#require-a-filter
       - alert: EasegressInputUnread
         expr: max by (namespace, pod, instance, kind) (easegress_operator_unread_inputs) > 0
         for: 1m

@@ -6,7 +6,7 @@
 #   nodes        three nodes that enforce NetworkPolicies
 #   day          the same nodes without the chart, for test/stress/day/day.ts
 #   neighbours   one node, with Knative Serving, cert-manager and Flagger
-#   lifecycle    one node without the chart: `npm run deploy`, and a restore
+#   lifecycle    one node without the chart: `npm run deploy`, a restore, and a login through the life of a release
 #   ipv6         one node that has only IPv6
 #
 # With KUBECONFIG the ring "cluster" uses that cluster instead. Its nodes must be able to pull EASEGRESS_IMAGE and

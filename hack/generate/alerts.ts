@@ -438,6 +438,15 @@ export const alerts: readonly Alert[] = [
     description: `If the ServiceAccount of ${aboutPod} was created again, replace the Pod.`,
   },
   {
+    alert: 'EasegressRequiredFilterMissing',
+    expr: 'max by (namespace, object_namespace, name) (easegress_operator_required_filter_missing_routes{}) > 0',
+    for: '1m',
+    severity: 'critical',
+    summary: 'Routes answer 503, because a GlobalFilter that their class or Gateway requires is missing.',
+    description:
+      'Restore GlobalFilter {{ $labels.object_namespace }}/{{ $labels.name }} or its targets. `easegress status` names the routes.',
+  },
+  {
     alert: 'EasegressInputUnread',
     expr: `max by (${pod}, kind) (easegress_operator_unread_inputs{}) > 0`,
     for: '1m',

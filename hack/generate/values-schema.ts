@@ -87,6 +87,7 @@ const rules: Readonly<Record<string, Json>> = {
   },
   ingressPublicPort: number(0, 65_535),
   defaultCertificate: text('^$|^[^/]+/[^/]+$'),
+  requiredFilters: texts(`^(${names}=)?${names}$`),
   watchNamespaces: texts(`^${label}$`),
   foreignProtections: oneOf('close', 'warn'),
   tenancy: oneOf('trusted', 'strict'),

@@ -78,3 +78,50 @@ it('convert only writes routes that keep the GlobalFilter of their class', async
   expect([refused.code, refused.err]).toEqual([1, expect.stringContaining('would lose GlobalFilter default/all')]);
   expect((await runCommand(convertCommand, ['ingress', '-f', '-', '--gateway=edge'], input)).code).toBe(0);
 });
+
+const requiring = (names: string) => ({
+  ...edgeGateway(8080),
+  metadata: { name: 'edge', annotations: { 'easegress.megaease.com/required-filters': names } },
+});
+const operator = (names: string) => ({
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name: 'operator' },
+  spec: { template: { spec: { containers: [{ args: ['operator', `--required-filters=${names}`] }] } } },
+});
+const release = (names: string) => ({
+  apiVersion: 'helm.toolkit.fluxcd.io/v2',
+  kind: 'HelmRelease',
+  metadata: { name: 'easegress' },
+  spec: { values: names === '' ? {} : { requiredFilters: [names] } },
+});
+
+it.each([
+  ['a Gateway', requiring],
+  ['a rendered chart', operator],
+  ['the values of a release', release],
+])('diff reports that %s drops or narrows a requirement, but not that it widens one', async (_, holder) => {
+  using folder = mkdtempDisposableSync(path.join(tmpdir(), 'diff-'));
+  const codeOf = async (...versions: string[]) => {
+    const [from = '', to = ''] = versions.map((names, index) => {
+      const file = path.join(folder.path, `${index}.yaml`);
+      writeFileSync(file, manifest(holder(names), globalFilter('check', [ourClass, edge])));
+      return file;
+    });
+    return (await runCommand(diffCommand, ['--from', from, '-f', to, '--fail-on=less-protected'])).code;
+  };
+  expect({
+    dropped: await codeOf('check', ''),
+    narrowed: await codeOf('check', 'one=check'),
+    widened: await codeOf('one=check', 'check'),
+  }).toEqual({ dropped: 1, narrowed: 1, widened: 0 });
+});
+
+it.each(['web', 'one'])('explain names the required filter that the host %s lacks', async (host) => {
+  const { out } = await runCommand(
+    (argv, terminal) => explainCommand(argv, terminal, explain),
+    [`http://${host}:8080/`, '-f', '-', '--required-filters=login'],
+    manifest(...service('app', 1), web(), requiring('login'), edgeRoute('a')),
+  );
+  expect(out).toMatch(/503.*requires GlobalFilter default\/login/s);
+});

@@ -63,7 +63,7 @@ export function mayTarget(read: Reader, key: string, namespace: string): boolean
 }
 
 /** The namespace that may target an IngressClass. In a folder without tenants, every namespace may. */
-function classOwner(read: Reader, asking: string): string {
+export function classOwner(read: Reader, asking: string): string {
   const hasTenants = read.get(fleetInput, '') !== null || read.get(tenancyInput, '') === 'strict';
   return read.get(operatorNamespace, '') || (hasTenants ? classNamespaceOf() : asking);
 }

@@ -6,7 +6,7 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { contain } from '#proxy/common/process/contain.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 
 /** The input of compile: an object's current state, or the key of a deleted one. */
@@ -43,8 +43,11 @@ class ObjectStore implements Store {
   synced = false;
   private readonly objects = new Map<string, RawObject>();
   private readonly changed = new Set<string>();
-  /** Namespaces being deleted. Their objects are kept, because a new namespace may take the name before they are gone. */
-  private readonly terminating = new Set<string>();
+  /**
+   * Namespaces being deleted, each with the kinds that stay in effect. Their other objects are hidden but stored, because a
+   * new namespace may take the name before they are gone.
+   */
+  private readonly terminating = new Map<string, ReadonlySet<string>>();
   private readonly places = new Map<string, readonly Diagnostic[]>();
   private readonly listeners = new Set<(events: readonly ObjectEvent[]) => void>();
 
@@ -67,7 +70,7 @@ class ObjectStore implements Store {
 
   get(key: string): RawObject | undefined {
     const object = this.objects.get(key);
-    return object === undefined || this.terminating.has(object.namespace) ? undefined : object;
+    return object === undefined || this.isHidden(object) ? undefined : object;
   }
 
   list(kind?: string): readonly RawObject[] {
@@ -107,12 +110,12 @@ class ObjectStore implements Store {
         return this.upsert(event.object);
       case 'delete': {
         const key = keyOf(event.key);
-        if (!this.objects.delete(key) || this.terminating.has(event.key.namespace)) return false;
+        if (!this.objects.delete(key) || this.isHidden(event.key)) return false;
         this.changed.add(key);
         return true;
       }
       case 'namespace':
-        return this.namespace(event.name, event.terminating);
+        return this.namespace(event.name, event.terminating, event.keptKinds ?? new Set());
       case 'synced': {
         const first = !this.synced;
         this.synced = true;
@@ -130,13 +133,17 @@ class ObjectStore implements Store {
     const known = this.objects.get(key);
     // Store it even if nothing relevant changed, because messages need the latest location in the file.
     this.objects.set(key, deepFreeze(object));
-    if (this.terminating.has(object.namespace)) return false;
+    if (this.isHidden(object)) return false;
     if (known !== undefined && sameValue(meaning(known), meaning(object))) return false;
     this.changed.add(key);
     return true;
   }
 
-  private namespace(name: string, terminating: boolean): boolean {
+  private isHidden({ kind, namespace }: ObjectKey): boolean {
+    return this.terminating.get(namespace)?.has(kind) === false;
+  }
+
+  private namespace(name: string, terminating: boolean, keptKinds: ReadonlySet<string>): boolean {
     if (terminating === this.terminating.has(name)) return false;
     const inUse = new Set<string>();
     let matters = false;
@@ -147,8 +154,8 @@ class ObjectStore implements Store {
       matters = true;
     }
     // No event signals that such a namespace has become empty, so check the earlier ones now.
-    for (const each of this.terminating) if (!inUse.has(each)) this.terminating.delete(each);
-    if (terminating) this.terminating.add(name);
+    for (const each of this.terminating.keys()) if (!inUse.has(each)) this.terminating.delete(each);
+    if (terminating) this.terminating.set(name, keptKinds);
     else this.terminating.delete(name);
     return matters;
   }

@@ -17,3 +17,30 @@ export function namespacesOf(kind: ResourceKind, options: ReadOptions): readonly
 export function isNeeded(kind: 'ConfigMap' | 'Namespace', options: ReadOptions): boolean {
   return options.kinds.all.some(({ needs, enabled }) => needs?.includes(kind) === true && enabled?.(options) !== false);
 }
+
+/**
+ * GlobalFilters, the kinds that they refer to, and the policies for their calls. In the operator's namespace, these objects
+ * protect the Ingresses of all namespaces. So they are read even if that namespace is not watched, and are kept while it is
+ * being deleted.
+ */
+export const classFilterKinds: ReadonlySet<string> = new Set([
+  'GlobalFilter',
+  'Filter',
+  'Secret',
+  'ConfigMap',
+  'Service',
+  'EndpointSlice',
+  'ServiceRegistry',
+  'BackendPolicy',
+  'BackendTLSPolicy',
+  'Consumer',
+  'Plan',
+  'WAFController',
+]);
+
+/** Whether the kind is read in the operator's namespace although that namespace is not watched. */
+export function isReadForClass(kind: ResourceKind, options: ReadOptions, ownNamespace: string): boolean {
+  const watched = namespacesOf(kind, options);
+  if (ownNamespace === '' || watched.length === 0) return false;
+  return classFilterKinds.has(kind.kind) && !watched.includes('') && !watched.includes(ownNamespace);
+}

@@ -521,6 +521,109 @@
 {{- end }}
 {{- end -}}
 
+{{- define "easegress.access.classFilters" -}}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [easegress.megaease.com]
+  resources: [filters]
+  verbs: [list, watch]
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [easegress.megaease.com]
+  resources: [globalfilters]
+  verbs: [list, watch]
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [easegress.megaease.com]
+  resources: [backendpolicies]
+  verbs: [list, watch]
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: ['']
+  resources: [services]
+  verbs: [list, watch]
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [discovery.k8s.io]
+  resources: [endpointslices]
+  verbs: [list, watch]
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: ['']
+  resources: [secrets]
+  verbs: [get, list, watch]
+{{- if (.Values.references).configMaps }}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: ['']
+  resources: [configmaps]
+  verbs: [get, list, watch]
+{{- end }}
+# Without this rule, Easegress's objects get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [filters/status, globalfilters/status, backendpolicies/status]
+  verbs: [patch]
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [backendtlspolicies]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, objects of the kind BackendTLSPolicy get no status.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [backendtlspolicies/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: ['']
+  resources: [configmaps]
+  verbs: [get, list, watch]
+{{- end }}
+{{- if (.Values.registries).enabled }}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [easegress.megaease.com]
+  resources: [serviceregistries]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.registries).enabled }}
+# Without this rule, ServiceRegistries get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [serviceregistries/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.consumers).enabled }}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [easegress.megaease.com]
+  resources: [consumers]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.consumers).enabled }}
+# Without this rule, Consumers get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [consumers/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.consumers).enabled }}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [easegress.megaease.com]
+  resources: [plans]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.consumers).enabled }}
+# Without this rule, Plans get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [plans/status]
+  verbs: [patch]
+{{- end }}
+{{- if (.Values.waf).enabled }}
+# Without this rule, the filters and policies of a class may be ignored or invalid.
+- apiGroups: [easegress.megaease.com]
+  resources: [wafcontrollers]
+  verbs: [list, watch]
+{{- end }}
+{{- if (.Values.waf).enabled }}
+# Without this rule, WAFControllers get no conditions.
+- apiGroups: [easegress.megaease.com]
+  resources: [wafcontrollers/status]
+  verbs: [patch]
+{{- end }}
+{{- end -}}
+
 {{- define "easegress.access.functions" -}}
 # Without this rule, functions get no revisions and do not run.
 - apiGroups: [apps]

@@ -39,6 +39,9 @@ kind: Role
 {{ include "easegress.metadata" (merge (dict "name" $name) $of) }}
 rules:
 {{ include "easegress.access.own" . }}
+{{- if and .Values.watchNamespaces (not (has (include "easegress.namespace" .) .Values.watchNamespaces)) }}
+{{ include "easegress.access.classFilters" . }}
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

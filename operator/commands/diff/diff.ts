@@ -29,6 +29,7 @@ import { asMarkdown, asText } from './report.ts';
 import { checkOut } from './revision.ts';
 import { skippedEdits, variableEdits } from './unrendered.ts';
 import { assumedNotes } from '../input/repository/assumed.ts';
+import { droppedRequirements } from './dropped-requirements.ts';
 
 const failures: readonly string[] = [...changeKinds, 'undecided', 'skipped'];
 
@@ -87,6 +88,7 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
   const meshes = meshEdits(before, after);
   const changes = [
     ...meshes.changes,
+    ...droppedRequirements(old, input, from === '' ? input.compiler : undefined),
     ...newlyBypassedChecks(before, after),
     ...ports.flatMap((port) => port.changes),
   ].toSorted((a, b) => rankOf(a) - rankOf(b) || b.requests - a.requests);

@@ -73,6 +73,7 @@ export const takenFlags = [
   '--nginx-snippets',
   '--private-host',
   '--private-port',
+  '--required-filters',
   '--tcp-services-configmap',
   '--tenancy',
   '--udp-services-configmap',

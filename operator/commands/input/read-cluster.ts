@@ -10,7 +10,7 @@ import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
 import { readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
 import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
 import { readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
-import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
+import { classFilterKinds, isNeeded, isReadForClass, namespacesOf } from '#operator/resources/enabled-kinds.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -20,6 +20,7 @@ import type { Terminal } from '../terminal.ts';
 import { backendPolicyKind, policyTargetsOf } from '#operator/resources/backend-policy.ts';
 import { globalFilterKind } from '#operator/resources/pipeline/global-filter.ts';
 import { targetsOf } from '#operator/resources/pipeline/read-pipeline.ts';
+import type { Requirement } from '#operator/resources/required-filters.ts';
 
 export interface ClusterReading {
   readonly objects: readonly RawObject[];
@@ -51,31 +52,35 @@ interface ReadScope {
 
 export async function readCluster(
   client: ApiClient,
-  options: ReadOptions,
+  options: ReadOptions & { readonly operatorNamespace?: string },
   { named, applied, isClusterWide, isBeforeInstall }: ReadScope,
 ): Promise<ClusterReading> {
-  const { namespaces = [] } = options;
+  const { namespaces = [], operatorNamespace: own = '' } = options;
+  const forClass = kinds.all.filter((kind) => named.length === 0 && isReadForClass(kind, options, own));
   const read = await Promise.all(
     kinds.all.flatMap((kind) => {
       if (kind.fetch === 'referenced' || (kind === namespaceKind && !isNeeded('Namespace', options))) return [];
       // A conversion that misses a policy would leave routes without their protection.
       const isRequired = options.convertsPolicies === true && kind.group === 'gateway.envoyproxy.io';
-      return readKind(
+      const watched = readKind(
         client,
         isRequired ? { ...kind, isRequired } : kind,
         namespacesOf(kind.alwaysListed === true ? { ...kind, enabled: () => true } : kind, options),
       );
+      if (!forClass.includes(kind)) return watched;
+      return [watched, readKind(client, { ...kind, optional: `namespace ${own} has none` }, [own])];
     }),
   );
   const leaving = namespaces.length === 0 ? await terminatingNamespaces(client) : new Set();
-  // The operator no longer serves these.
-  const kept = read.flatMap(({ kept: some }) => some.filter(({ raw }) => !leaving.has(raw.namespace)));
+  const isServed = ({ kind, namespace }: RawObject): boolean =>
+    !leaving.has(namespace) || (namespace === own && classFilterKinds.has(kind));
+  const kept = read.flatMap(({ kept: some }) => some.filter(({ raw }) => isServed(raw)));
   const empty = named.filter((name) => !kept.some(({ raw }) => raw.namespace === name));
   const needsLabels = isClusterWide && isNeeded('Namespace', options);
   const found = await Promise.all((needsLabels ? named : empty).map((name) => readNamespace(client, name)));
   const raws = [...kept.map(({ raw }) => raw), ...(needsLabels ? found.filter((raw) => raw !== null) : [])];
   const keys = [...[...raws, ...applied].flatMap((raw) => referencesOf(raw, options)), ...(options.alwaysRead ?? [])];
-  const referenced = await readReferenced(client, keys, namespaces);
+  const referenced = await readReferenced(client, keys, forClass.length > 0 ? [...namespaces, own] : namespaces);
   const notes = read.flatMap(({ note, lacksCrd }) => (lacksCrd && isBeforeInstall ? [] : (note ?? [])));
   return {
     objects: [...raws, ...referenced.objects],
@@ -105,6 +110,25 @@ export async function unreadClassFilters(client: ApiClient, namespace: string): 
     }
   });
   return (await Promise.all(notes)).flat();
+}
+
+/**
+ * Returns the requirements whose GlobalFilter the command has `read`, or which the operator's `namespace` is known to lack. The
+ * other requirements would make a command report routes as closed only because it does not see their GlobalFilter.
+ */
+export async function checkableRequirements(
+  client: ApiClient,
+  required: readonly Requirement[],
+  { namespace, read }: { readonly namespace: string; readonly read: readonly RawObject[] },
+): Promise<Requirement[]> {
+  const stored = await listObjects(client, globalFilterKind, namespace).catch((error: unknown) =>
+    troubleOf(error).kind === 'absent' ? [] : null,
+  );
+  const keys = new Set(read.map(keyOf));
+  return required.filter(
+    ({ name }) =>
+      keys.has(`GlobalFilter/${namespace}/${name}`) || stored?.every(({ metadata }) => metadata.name !== name),
+  );
 }
 
 /** Empty if the user may not list namespaces. */

@@ -19,7 +19,13 @@ import type { CommandArguments } from './arguments.ts';
 import { assumedFlags, readOperatorFlags } from './operator-flags.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { lines } from '../print.ts';
-import { type ClusterReading, openClient, readCluster, unreadClassFilters } from './read-cluster.ts';
+import {
+  checkableRequirements,
+  type ClusterReading,
+  openClient,
+  readCluster,
+  unreadClassFilters,
+} from './read-cluster.ts';
 import { readRepository } from './read-files.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Skipped } from './repository/skipped.ts';
@@ -111,12 +117,19 @@ async function readClusterOrExplain(
   reading.notes.forEach(printNote);
   if (place !== undefined && named.length > 0 && !named.includes(place.podNamespace))
     (await unreadClassFilters(client, place.podNamespace)).forEach(printNote);
-  if (place === undefined || adopted.compiler.tenancy !== 'strict') return { ...reading, ...adopted };
+  if (place === undefined) return { ...reading, ...adopted };
+  let { compiler } = adopted;
+  if (compiler.ingress !== undefined && compiler.ingress.requiredFilters.length > 0) {
+    const seen = { namespace: place.podNamespace, read: [...reading.objects, ...applied] };
+    const requiredFilters = await checkableRequirements(client, compiler.ingress.requiredFilters, seen);
+    compiler = { ...compiler, ingress: { ...compiler.ingress, requiredFilters } };
+  }
+  if (compiler.tenancy !== 'strict') return { ...reading, ...adopted, compiler };
   const hostRecord = await readShards(client, place).catch((error: unknown) => {
     printNote(`the record of host holders cannot be read, so the oldest claim counts: ${troubleOf(error).message}`);
     return [];
   });
-  return { ...reading, ...adopted, compiler: { ...adopted.compiler, hostRecord } };
+  return { ...reading, ...adopted, compiler: { ...compiler, hostRecord } };
 }
 
 /** Some fields of the Gateway API have a meaning that depends on the version of the cluster's CRDs. */

@@ -20,6 +20,7 @@ import { tlsFields } from '#operator/startup/settings/fleet.ts';
 import { withDefaults } from '#operator/startup/settings/settings.ts';
 import { flagFieldsOf } from '#operator/startup/combine.ts';
 import { registerBugMetrics } from '#operator/control/compile-bugs.ts';
+import { registerMissingFilters } from '#operator/control/missing-filters.ts';
 import { registerChangeMetrics } from '#operator/control/changes/change-metrics.ts';
 import type { Control } from '#operator/control/control.ts';
 import { registerPages } from '#operator/startup/debug-pages.ts';
@@ -119,6 +120,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       web?.register(admin, metrics);
       registerChangeMetrics(metrics, control.history);
       registerBugMetrics(metrics, control.compiler);
+      registerMissingFilters(metrics, control.compiler);
       registerPages(admin, control);
       await started.extended.open({ control, admin, metrics, run: opened, fleet: null });
       let late: Promise<OpenConsole> | null = null;

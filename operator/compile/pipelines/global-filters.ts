@@ -4,7 +4,7 @@
 //   Gateway or class ─▶ listener ─▶ the route's own ─▶ backend ─▶ listener ─▶ Gateway or class
 //   └─────────────── `through` ───────────────────┘              └───────── `after` ─────────┘
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin, PathContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type Output, sameOutput } from '../engine/emit.ts';
@@ -15,12 +15,13 @@ import { judgeTargets, mayTarget, type TargetVerdict } from '../targets.ts';
 import { errorPageOwners } from './error-pages.ts';
 import { globalFilterCell, type GlobalFilterState, globalFilterStateCell } from './pipelines.ts';
 import { about } from '../tenancy/references.ts';
+import { untargetedClasses } from './required-filters.ts';
 
 /** The GlobalFilters of one target, sorted by name. Key: see targetKey(). */
 export const targetClaims: InputKind<Group<Origin> | null> = { name: 'target-claims', level: 0, absent: null };
 
-/** The GlobalFilters around a route, outermost first. `key` is the object key. */
-export type Cover = readonly (GlobalFilterState & { readonly key: string })[];
+/** The GlobalFilters around a route, outermost first. `key` is the object key, and `unmet` says why a required one is missing. */
+export type Cover = readonly (GlobalFilterState & { readonly key: string; readonly unmet?: Statement })[];
 
 /** `targets`: keys from the outside in. A GlobalFilter that has several of them runs once. */
 export function coverOf(read: Reader, ...targets: readonly string[]): Cover {
@@ -28,7 +29,7 @@ export function coverOf(read: Reader, ...targets: readonly string[]): Cover {
   return all.filter(({ key }, index) => all.findIndex((other) => other.key === key) === index);
 }
 
-/** If one of the GlobalFilters is invalid, the path answers 503. */
+/** If one of the GlobalFilters is invalid or missing, the path answers 503. */
 export function covered(path: PathContent, cover: Cover): PathContent {
   if (cover.length === 0 || path.pipeline === null) return path;
   if (cover.some(({ state }) => state !== 'sound')) return { ...path, pipeline: null };
@@ -44,7 +45,8 @@ export function covered(path: PathContent, cover: Cover): PathContent {
 
 /** The findings do not quote a GlobalFilter's errors, because the route may belong to another tenant. */
 export function coverFindings(cover: Cover, route: Origin): Diagnostic[] {
-  return cover.flatMap(({ key, state }) => {
+  return cover.flatMap(({ key, state, unmet }) => {
+    if (unmet !== undefined) return diagnostic('RequiredFilterMissing', route, '', unmet);
     const message = `${key.replace('/', ' ')} covers this route and has errors, so its requests get 503; correct that object`;
     return state === 'sound' ? [] : [diagnostic('GlobalFilterNotFound', route, '', about(key, message))];
   });
@@ -74,7 +76,8 @@ export const targetingCell: CellKind<Output> = {
     if (parsed === null || targets.length === 0) return { units, diagnostics: findings };
     const judged = judgeTargets(read, parsed.source.origin, targets, () => (sound ? accepted : invalid));
     const owners = errorPageOwners(read, parsed.source, targets, units);
-    return { units: [...units, ...owners], diagnostics: [...findings, ...judged.diagnostics], facts: judged.ancestors };
+    const diagnostics = [...findings, ...judged.diagnostics, ...untargetedClasses(read, parsed.source.origin, targets)];
+    return { units: [...units, ...owners], diagnostics, facts: judged.ancestors };
   },
 };
 

@@ -5,13 +5,14 @@ import { watchedNamespaces } from '../engine/inputs.ts';
 import { fleetInput } from '../listeners/fleet.ts';
 import { operatorNamespace } from './options.ts';
 
-/** Continues the remedy "create one". `value` enables the kind in the chart. */
-export function sharedObjectHint(read: Reader, value: string): string {
+/** Continues the remedy "create one". `value` enables the kind in the chart. `isAlwaysRead`: see classFilterKinds. */
+export function sharedObjectHint(read: Reader, value: string, { isAlwaysRead = false } = {}): string {
   if (read.get(fleetInput, '') === null) return '';
   const watched = read.get(watchedNamespaces, '');
   const watchesOwnNamespace = watched.length === 0 || watched.includes(read.get(operatorNamespace, ''));
-  const unread = watchesOwnNamespace
-    ? ''
-    : " (one in the operator's namespace is not seen, because `--namespace` leaves that out)";
+  const unread =
+    watchesOwnNamespace || isAlwaysRead
+      ? ''
+      : " (one in the operator's namespace is not seen, because `--namespace` leaves that out)";
   return `, and set \`${value}\` in the values of the chart${unread}`;
 }

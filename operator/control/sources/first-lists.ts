@@ -1,6 +1,6 @@
 // Decides which first lists the initial sync waits for. It does without optional kinds that are missing or forbidden, and
 // without a watched namespace that is forbidden while another one is readable. A deleted namespace is forbidden, because
-// its Role is gone.
+// its Role is gone. It also does without the forbidden kinds of the operator's own namespace, unless that one is watched.
 //
 // A watched namespace is served whole or not at all: its routes must not appear before the filters that protect them.
 
@@ -13,6 +13,7 @@ import type { ObjectEvent } from './object-event.ts';
 interface Listing {
   readonly kind: ResourceKind;
   readonly namespace: string;
+  readonly isForClass: boolean;
   readonly listWatch: { readonly trouble: Trouble | null; retry(): void };
 }
 
@@ -67,8 +68,8 @@ export class FirstLists<T extends Listing> {
     if (isOptional && kind === 'absent') return this.listed(one);
     if (kind !== 'forbidden' || !this.unlisted.has(one) || !this.canDoWithout(one)) return;
     // The first refusal may answer a request that was already on its way, which is too little to drop a namespace.
-    if ((this.retries.get(one) ?? 0) < (isOptional ? 1 : 2)) return this.retry(one);
-    if (isOptional) return this.listed(one);
+    if ((this.retries.get(one) ?? 0) < (isOptional && !one.isForClass ? 1 : 2)) return this.retry(one);
+    if (isOptional || one.isForClass) return this.listed(one);
     if (!this.leftOut.has(one.namespace)) this.options.onLeftOut(one.namespace);
     this.leftOut.add(one.namespace);
   }
@@ -91,10 +92,11 @@ export class FirstLists<T extends Listing> {
   }
 
   /** A starting API server forbids everything, so a refusal only counts once required kinds have been listed. */
-  private canDoWithout({ kind, namespace }: T): boolean {
+  private canDoWithout({ kind, namespace, isForClass }: T): boolean {
     const { namespaces } = this.options;
     const required = [...this.unlisted].filter((one) => one.kind.optional === undefined);
     const isReadable = (name: string): boolean => required.every((one) => one.namespace !== name);
+    if (isForClass) return namespaces.some(isReadable);
     if (kind.optional === undefined) return this.mayLeaveOut(namespace) && namespaces.some(isReadable);
     return namespaces.length === 0 ? required.length === 0 : isReadable(namespace);
   }

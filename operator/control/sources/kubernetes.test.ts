@@ -119,6 +119,24 @@ describe('a watched namespace', () => {
     expect([witness.names().length, source.leftOut.size]).toEqual([6, 0]);
   });
 
+  it('comes with what GlobalFilters need from the operator’s namespace, but without its routes and grants', async () => {
+    await using run = new AsyncDisposableStack();
+    const { source } = await open(run, { paths: /^$/ }, 'own');
+    const witness = new ObjectWitness();
+    await source.start(witness.listen);
+    expect(witness.names().filter((name) => name.endsWith('/own'))).toEqual(['Service/own']);
+  });
+
+  it('is served with a warning if the operator’s namespace is forbidden', async () => {
+    await using run = new AsyncDisposableStack();
+    const { source, lines } = await open(run, { paths: /^own/ }, 'own');
+    await source.start(() => undefined);
+    expect({ lines, failures: source.failures() }).toEqual({
+      lines: [{ level: 'warn', message: expect.stringMatching(/services in namespace own.*cannot see/) }],
+      failures: [],
+    });
+  });
+
   it.each([
     ['all are forbidden', /./, ''],
     ['the operator runs in it', /^b/, 'b'],

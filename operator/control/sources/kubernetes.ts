@@ -20,7 +20,7 @@ import { readAfterBug, readKept, type KeptObject, type Observed } from '#operato
 import { ReferencedObjects } from '#operator/kubernetes/watch/referenced-objects.ts';
 import { troubleOf, type Trouble } from '#operator/kubernetes/watch/trouble.ts';
 import { readApiObject, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
-import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
+import { classFilterKinds, isNeeded, isReadForClass, namespacesOf } from '#operator/resources/enabled-kinds.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
 import { keyOf, noMetadata, type ObjectKey, type RawObject, parseKey } from '#operator/resources/object.ts';
@@ -75,6 +75,8 @@ interface Watched {
   readonly kind: ResourceKind;
   /** `` = all. */
   readonly namespace: string;
+  /** The namespace is the operator's own, and is only read for the GlobalFilters of the class. */
+  readonly isForClass: boolean;
   readonly listWatch: Pick<
     ListWatch<unknown>,
     'run' | 'retry' | 'trouble' | 'failure' | 'size' | 'versionOf' | 'version' | 'emittedVersion' | 'counts'
@@ -104,9 +106,8 @@ class ClusterSource implements KubernetesSource {
   private outbox: ObjectEvent[] = [];
   private listener: ((events: readonly ObjectEvent[]) => void) | null = null;
   private synced = false;
+  private isOwnNamespaceTerminating = false;
   private readonly unreadPolicies: UnreadPolicyLists<Watched>;
-  /** Kinds whose objects are read only if referenced, by kind name. */
-  private readonly referable = new Map<string, ResourceKind>();
 
   constructor(options: KubernetesOptions) {
     this.options = options;
@@ -162,11 +163,10 @@ class ClusterSource implements KubernetesSource {
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void> {
     if (this.ended.signal.aborted) return this.first.promise;
     this.listener = listener;
-    const { reading } = this.options;
+    const { reading, ownNamespace = '' } = this.options;
     for (const kind of reading.kinds.all) {
-      const namespaces = namespacesOf(kind, reading);
-      if (kind.fetch === 'referenced' && namespaces.length > 0) this.referable.set(kind.kind, kind);
-      for (const namespace of namespaces) this.watch(kind, namespace);
+      for (const namespace of namespacesOf(kind, reading)) this.watch(kind, namespace);
+      if (isReadForClass(kind, reading, ownNamespace)) this.watch(kind, ownNamespace, true);
     }
     this.referenced.refer('', [...of('Secret', this.options.secrets ?? []), ...(reading.alwaysRead ?? [])]);
     for (const { listWatch } of this.watched) this.running.push(listWatch.run());
@@ -243,7 +243,7 @@ class ClusterSource implements KubernetesSource {
     return [...this.referenced.keys].filter((key) => key.startsWith('Secret/')).length;
   }
 
-  private watch(kind: ResourceKind, namespace: string): void {
+  private watch(kind: ResourceKind, namespace: string, isForClass = false): void {
     const { client, clock, random } = this.options;
     const path = collectionPath(kind, namespace);
     const metadataOnly = kind.fetch !== undefined;
@@ -266,7 +266,7 @@ class ClusterSource implements KubernetesSource {
       troubled: (trouble: Trouble | null) => this.troubled(one, trouble),
       refused: (trouble: Trouble) => this.refused(one, trouble),
     };
-    const one: Watched = { kind, namespace, listWatch: this.listWatchOf(kind, shared) };
+    const one: Watched = { kind, namespace, isForClass, listWatch: this.listWatchOf(kind, shared) };
     this.watched.push(one);
     this.lists.add(one);
   }
@@ -307,7 +307,14 @@ class ClusterSource implements KubernetesSource {
         continue;
       }
       const { terminating, raw } = change.value;
-      this.outbox.push({ type: 'namespace', name: key.name, terminating });
+      const isOwn = key.name === this.options.ownNamespace;
+      if (isOwn) this.isOwnNamespaceTerminating = terminating;
+      this.outbox.push({
+        type: 'namespace',
+        name: key.name,
+        terminating,
+        ...(isOwn && { keptKinds: classFilterKinds }),
+      });
       if (raw !== null) this.outbox.push({ type: 'upsert', object: raw });
     }
     this.flush();
@@ -341,11 +348,21 @@ class ClusterSource implements KubernetesSource {
   private removed(object: ObjectKey): void {
     const key = keyOf(object);
     this.observations.delete(key);
-    this.held.remove(key);
+    if (!this.outlivesDeletion(object)) this.held.remove(key);
+  }
+
+  /**
+   * Kubernetes empties a deleted namespace while the proxies in it still serve, and those need the filters of the class.
+   * Endpoints are not kept, because other Pods may get their addresses.
+   */
+  private outlivesDeletion({ kind, namespace }: ObjectKey): boolean {
+    if (!this.isOwnNamespaceTerminating || namespace !== this.options.ownNamespace) return false;
+    return classFilterKinds.has(kind) && kind !== 'EndpointSlice';
   }
 
   private referableChanged({ kind }: ResourceKind, changes: readonly Change<null>[]): void {
     for (const change of changes) {
+      if (change.type === 'delete' && this.outlivesDeletion(keyOfPath(kind, change.key))) continue;
       this.referenced.changed(`${kind}/${change.key}`, change.type === 'delete' ? null : change.version);
     }
     this.flush();
@@ -354,9 +371,9 @@ class ClusterSource implements KubernetesSource {
   private async fetch(key: string, signal: AbortSignal): Promise<{ version: string; value: RawObject }> {
     const { client } = this.options;
     const { kind: named, namespace, name } = parseKey(key);
-    const kind = this.referable.get(named);
+    const kind = this.watchOf(named, namespace)?.kind;
     // In namespaced mode an object may refer to a namespace that we may not read.
-    if (kind === undefined || !this.mayRead(namespace)) throw new ApiError(404, {});
+    if (kind === undefined) throw new ApiError(404, {});
     const answer = await client.request({ path: objectPath(kind, namespace, name), signal, silenceMs: fetchMs });
     const object = readApiObject(answer);
     const { resourceVersion: version } = object.metadata;
@@ -365,14 +382,13 @@ class ClusterSource implements KubernetesSource {
 
   /** An object of a kind or namespace that the operator may not list counts as absent. */
   private listedVersion({ kind, namespace, name }: ObjectKey): string | null | undefined {
-    const one = this.watched.find((each) => each.kind.kind === kind && ['', namespace].includes(each.namespace));
+    const one = this.watchOf(kind, namespace);
     if (one !== undefined && this.lists.unlisted.has(one) && !this.leftOut.has(namespace)) return undefined;
     return one?.listWatch.versionOf(`${namespace}/${name}`) ?? null;
   }
 
-  private mayRead(namespace: string): boolean {
-    const { namespaces = [] } = this.options.reading;
-    return namespaces.length === 0 || namespaces.includes(namespace);
+  private watchOf(kind: string, namespace: string): Watched | undefined {
+    return this.watched.find((each) => each.kind.kind === kind && ['', namespace].includes(each.namespace));
   }
 
   private unreadable(key: string, error: unknown): void {
@@ -428,8 +444,8 @@ class ClusterSource implements KubernetesSource {
       );
     }
     const refused = trouble.kind !== 'failed' && trouble.kind !== 'unreachable';
-    const needed =
-      this.lists.unlisted.has(one) && optional === undefined && refused && !this.lists.mayLeaveOut(one.namespace);
+    const isDispensable = optional !== undefined || one.isForClass || this.lists.mayLeaveOut(one.namespace);
+    const needed = this.lists.unlisted.has(one) && refused && !isDispensable;
     (needed ? log.error : log.warn)({ ...fields, reason: trouble.message }, lineOf(one, trouble));
   }
 }

@@ -6,8 +6,8 @@ import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
 export type ObjectEvent =
   | { type: 'upsert'; object: RawObject }
   | { type: 'delete'; key: ObjectKey }
-  /** While a namespace is being deleted, its objects count as deleted. */
-  | { type: 'namespace'; name: string; terminating: boolean }
+  /** While a namespace is being deleted, its objects count as deleted, except those of `keptKinds`. */
+  | { type: 'namespace'; name: string; terminating: boolean; keptKinds?: ReadonlySet<string> }
   /** The initial sync is complete. Sent exactly once. */
   | { type: 'synced' }
   /**

@@ -8,6 +8,8 @@ interface WatchPlace {
   readonly kind: ResourceKind;
   /** `` = all. */
   readonly namespace: string;
+  /** The namespace is only read for the GlobalFilters of the class. */
+  readonly isForClass?: boolean;
 }
 
 interface FailingWatch extends WatchPlace {
@@ -29,22 +31,25 @@ export function requiredFailures(
   mayLeaveOut: (namespace: string) => boolean,
 ): RequiredFailure[] {
   const failures = watches.flatMap((watch) => {
-    const { kind, namespace, listWatch } = watch;
+    const { kind, namespace, isForClass = false, listWatch } = watch;
     const { failure, size } = listWatch;
     if (failure === null || kind.foreign) return [];
     const { trouble } = failure;
     // An optional kind or a namespace may be missing or forbidden for good. That is harmless unless the watch knows objects.
-    const isDispensable = (kind.optional !== undefined || mayLeaveOut(namespace)) && size === 0;
+    const isDispensable = (kind.optional !== undefined || isForClass || mayLeaveOut(namespace)) && size === 0;
     const ms = isDispensable ? failure.unansweredMs : failure.ms;
     return ms === 0 ? [] : { kind: kind.kind, ms, reason: trouble.kind, line: lineOf(watch, trouble) };
   });
   return failures.toSorted((a, b) => b.ms - a.ms);
 }
 
-export function lineOf({ kind, namespace }: WatchPlace, trouble: Trouble | null): string {
+export function lineOf({ kind, namespace, isForClass }: WatchPlace, trouble: Trouble | null): string {
   const where = namespace === '' ? '' : ` in namespace ${namespace}`;
   const group = kind.group === '' ? '' : `.${kind.group}`;
-  const without = kind.optional === undefined ? '' : `; until then ${kind.optional}`;
+  const loss = isForClass
+    ? 'the operator cannot see these objects, which may protect all Ingresses of a class'
+    : kind.optional;
+  const without = loss === undefined ? '' : `; until then ${loss}`;
   const verbs = kind.fetch === 'referenced' ? 'get, list and watch' : 'list and watch';
   const what = `${kind.plural}${group}${where}`;
   const remedies: Readonly<Record<Trouble['kind'], string>> = {

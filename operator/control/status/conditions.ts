@@ -87,6 +87,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'PipelineNotFound',
   'PipelineInvalid',
   'GlobalFilterNotFound',
+  'RequiredFilterMissing',
   'AttachedFilterNotFound',
   'TargetNotFound',
   'FunctionNotFound',

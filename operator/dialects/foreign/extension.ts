@@ -15,6 +15,7 @@ import {
   readUnlisted,
   unlistedKind,
 } from './resources/policies.ts';
+import { resemblesRequiredFilters } from '#operator/resources/required-filters.ts';
 
 const fields = {
   foreignProtections: oneOf('close', 'warn')
@@ -57,7 +58,11 @@ export const foreign: Extension = {
       'UDPRoute',
       'TLSRoute',
     ],
-    isUsed: (_, name) => name.startsWith(`${ingressPrefix}ignore`) || resemblesFilters(name) || bearsOnProtection(name),
+    isUsed: (_, name) =>
+      name.startsWith(`${ingressPrefix}ignore`) ||
+      resemblesFilters(name) ||
+      resemblesRequiredFilters(name) ||
+      bearsOnProtection(name),
   },
   flags: { run: fields },
   options: ({ foreignProtections }) => ({ foreignProtections }),

@@ -21,6 +21,12 @@ import type { ClosedForm, KindExplanation, ReadOptions, ResourceKind } from '#op
 import { entries } from '#operator/resources/references.ts';
 import { streamRouteKinds } from './resources/stream-routes.ts';
 import { partsAt } from '#operator/resources/parts.ts';
+import {
+  formatRequirement,
+  readRequirements,
+  requiredFiltersAnnotation,
+  resemblesRequiredFilters,
+} from '#operator/resources/required-filters.ts';
 
 const explain: KindExplanation = {
   hosts: (spec) => [spec['hostnames'], entries(spec['listeners']).map(({ hostname }) => hostname)].flat(),
@@ -56,10 +62,11 @@ const partPaths = [
   ]),
 ];
 
-function parts({ spec }: RawObject): string[] {
+function parts({ spec, annotations }: RawObject): string[] {
   const backends = entries(spec['rules']).flatMap((rule) => entries(rule['backendRefs']));
   const pipelines = backends.filter(({ kind }) => kind === 'Pipeline');
-  return [...partsAt(spec, ...partPaths), ...partsAt(pipelines, 'name')];
+  const required = readRequirements(annotations[requiredFiltersAnnotation]).map(formatRequirement);
+  return [...partsAt(spec, ...partPaths), ...partsAt(pipelines, 'name'), ...required];
 }
 
 /** The annotation becomes a TLS option of each listener that has a hostname and needs a certificate. */
@@ -73,7 +80,11 @@ function autoCertified(
     usedAnnotations: (all) =>
       Object.fromEntries(
         Object.entries(all).filter(
-          ([key]) => key === autoCertAnnotation || key === matchOrderAnnotation || selectsAddress(key),
+          ([key]) =>
+            key === autoCertAnnotation ||
+            key === matchOrderAnnotation ||
+            resemblesRequiredFilters(key) ||
+            selectsAddress(key),
         ),
       ),
     read({ spec, annotations }) {

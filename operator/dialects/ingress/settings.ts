@@ -8,6 +8,8 @@ import type { FlagFault, Settings } from '#operator/extension.ts';
 import { configOptions } from './nginx/annotations/config.ts';
 import type { NginxOptions } from './nginx/annotations/options.ts';
 import { ingressController } from './resources/class.ts';
+import { readRequirements } from '#operator/resources/required-filters.ts';
+import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 
 function jsonOf(text: string): unknown {
   try {
@@ -58,6 +60,15 @@ export const ingressFields = {
     .min(1)
     .prefault(ingressController)
     .describe('`spec.controller` of the IngressClasses to serve'),
+  requiredFilters: z
+    .string()
+    .transform((text) => readRequirements(text))
+    .refine(
+      (all) => all.every(({ scope, name }) => isObjectName(name) && (scope === '' || isObjectName(scope))),
+      'names of GlobalFilters without their namespace, such as login or login,nginx=firewall',
+    )
+    .prefault('')
+    .describe('GlobalFilters without which Ingresses answer 503 (a,b); CLASS=NAME requires one for a single class'),
   externalNames: offFlag.describe('allow Services of type ExternalName as backends of Ingresses'),
   // The value is optional. A next argument with a dot or slash is a file or URL, not a class name.
   nginxClass: optionalValue(/^(\w[\w,-]*)?$/, z.string().max(253))
@@ -109,6 +120,7 @@ export function ingressOptionsOf(settings: Settings): IngressOptions {
     classByName: !kubernetes || namespace.length > 0,
     classless: !kubernetes,
     externalNames,
+    requiredFilters: settings.requiredFilters,
     nginx: nginxOptionsOf(settings),
     streamServices: streamServicesOf(settings),
   };

@@ -146,6 +146,9 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   EasegressTotalsStale: { easegress_usage_stale: flag, easegress_ai_budget_stale: '0+0' },
   EasegressTotalsNotSaved: { easegress_ai_budget_storage_errors_total: ['0+6', '9+0'] },
   EasegressTokenRefused: { easegress_proxy_token_refused: flag },
+  EasegressRequiredFilterMissing: {
+    'easegress_operator_required_filter_missing_routes{object_namespace="a",name="login"}': ['3+0', '3 stale'],
+  },
   EasegressInputUnread: { 'easegress_operator_unread_inputs{kind="Secret"}': ['1+0', '1 stale'] },
   EasegressWatchFailing: {
     'easegress_operator_watch_failing_seconds{kind="EndpointSlice",reason="unauthorized"}': ['31+0', '29+0'],

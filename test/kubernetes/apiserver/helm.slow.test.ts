@@ -84,12 +84,12 @@ async function deployment(namespace: string, name = 'easegress-proxy'): Promise<
 }
 
 describe('releases', () => {
-  it('install objects of our kinds, even together with the CRDs, and remove them on uninstall', async () => {
+  it('install objects of our kinds, even together with the CRDs, restore them in a rollback, and remove them', async () => {
     const mock = { kind: 'Mock', rules: [{ match: {}, code: 200 }] };
     const specs = { Filter: mock, HTTPServer: { port: 80 }, Pipeline: { filters: [{ name: 'mock', ...mock }] } };
     const common = { apiVersion: 'easegress.megaease.com/v1alpha1', metadata: { name: 'hello' } };
-    const flag = JSON.stringify(Object.entries(specs).map(([kind, spec]) => ({ ...common, kind, spec })));
-    const flags = ['--set-json', `extraObjects=${flag}`];
+    const objects = Object.entries(specs).map(([kind, spec]) => ({ ...common, kind, spec }));
+    const flags = ['--set-json', `extraObjects=${JSON.stringify(objects)}`];
     const path = '/apis/easegress.megaease.com/v1alpha1/namespaces/zero';
     const kinds = async (): Promise<string[]> => {
       const asked = Object.keys(specs).map((kind) => client.request({ path: `${path}/${kind.toLowerCase()}s` }));
@@ -105,6 +105,11 @@ describe('releases', () => {
     expect(await kinds()).toEqual(Object.keys(specs));
     await upgrade('easegress', 'zero', ...flags);
     expect(await kinds()).toEqual(Object.keys(specs));
+    await run('rollback', 'easegress', '1', '--namespace', 'zero');
+    expect(await kinds()).toEqual(Object.keys(specs));
+    await upgrade('easegress', 'zero', ...flags);
+    await upgrade('easegress', 'zero', '--set-json', `extraObjects=${JSON.stringify(objects.slice(1))}`);
+    expect(await kinds()).toEqual(Object.keys(specs).slice(1));
     await uninstall('easegress', 'zero');
     expect(await kinds()).toEqual([]);
   });

@@ -32,6 +32,12 @@ describe('a release that is limited to some namespaces', () => {
     ]);
   });
 
+  it('may read GlobalFilters in its own namespace, but no routes', async () => {
+    const own = (await render(values)).all('Role').find(({ metadata }) => metadata.namespace === 'gateway');
+    expect(JSON.stringify(own)).toContain('"globalfilters"');
+    expect(JSON.stringify(own)).not.toMatch(/ingresses|httpservers/);
+  });
+
   it('has a role in each of those namespaces and in its own', async () => {
     const rendering = await render(values);
     expect(namesOf(rendering.all('Role')).toSorted()).toEqual([

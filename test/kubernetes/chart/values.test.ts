@@ -28,6 +28,7 @@ const flipped: Readonly<Record<string, unknown>> = {
   'nginxClass.udpServices': 'a/b',
   'gatewayAPI.aliasNamespaces': ['shop'],
   defaultCertificate: 'default/tls',
+  requiredFilters: ['login', 'nginx=firewall'],
   watchNamespaces: ['team'],
   tenancy: 'strict',
   'functions.namespaces': ['team'],

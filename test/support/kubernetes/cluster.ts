@@ -28,7 +28,7 @@ export interface ClusterAccess {
 }
 
 /** Rejects with the command's output. */
-export function command(program: 'kubectl' | 'helm', args: readonly string[], input = ''): Promise<string> {
+export function command(program: 'kubectl' | 'helm' | 'helm4', args: readonly string[], input = ''): Promise<string> {
   const { kubeconfig, path } = inject('cluster');
   const env = { ...process.env, KUBECONFIG: kubeconfig, PATH: `${path}:${process.env['PATH'] ?? ''}` };
   return new Promise((resolve, reject) => {

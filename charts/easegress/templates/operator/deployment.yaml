@@ -109,6 +109,9 @@ spec:
             {{- with .Values.operator.debugPort }}
             - --debug-port={{ . }}
             {{- end }}
+            {{- with .Values.requiredFilters }}
+            - --required-filters={{ join "," . }}
+            {{- end }}
             {{- with .Values.watchNamespaces }}
             - --namespace={{ join "," . }}
             {{- end }}

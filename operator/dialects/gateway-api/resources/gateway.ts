@@ -18,6 +18,7 @@ import {
   secretRefSchema,
   texts,
 } from './shared.ts';
+import type { Requirement } from '#operator/resources/required-filters.ts';
 
 export const listenerSchema = z.strictObject({
   name,
@@ -117,6 +118,7 @@ export type GatewayListener = z.infer<typeof listenerSchema> & {
 export interface GatewaySpec extends Omit<z.infer<typeof gatewaySchema>, 'listeners'>, Faulty {
   readonly listeners: GatewayListener[];
   readonly hasEnvoyOrder?: true;
+  readonly requiredFilters?: readonly Requirement[];
 }
 
 /** On a Gateway: `default`, or `envoy-gateway` to order the matches of its routes as Envoy Gateway does. */

@@ -11,6 +11,7 @@ import { type GatewayListener, gatewaySchema, type GatewaySpec, matchOrderAnnota
 import { checkListenerFilters, hasFilterField } from './listener-filters.ts';
 import { listenerSetSchema, type ListenerSetSpec, parentGatewaySchema } from './listener-set.ts';
 import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
+import { readRequirements, requiredFiltersAnnotation } from '#operator/resources/required-filters.ts';
 
 export function readGatewayClass(spec: RawObject['spec']): Reading<GatewayClassSpec> {
   const { known, findings } = readStrictly(gatewayClassSchema, spec, ['spec']);
@@ -26,11 +27,35 @@ export function readGateway(spec: RawObject['spec'], annotations: RawObject['ann
     ? []
     : [invalidField(['metadata', 'annotations', matchOrderAnnotation], message)];
   const [findings, fault] = [[...read.findings, ...misspelt], read.fault ?? faultOf(misspelt)];
-  if (value !== null && fault === null)
-    return { value: { ...value, fault, ...(order === 'envoy-gateway' && { hasEnvoyOrder: true }) }, findings };
+  if (value !== null && fault === null) {
+    const required = requiredFiltersOf(annotations, value.listeners, findings);
+    return {
+      value: { ...value, ...required, fault, ...(order === 'envoy-gateway' && { hasEnvoyOrder: true }) },
+      findings,
+    };
+  }
   const { gatewayClassName } = spec;
   if (typeof gatewayClassName !== 'string') return { value: null, findings };
   return { value: { gatewayClassName, listeners: [], addresses: [], fault }, findings };
+}
+
+/** A requirement for a misspelt listener must not be lost, so it holds for all listeners, and adds to `findings`. */
+function requiredFiltersOf(
+  annotations: RawObject['annotations'],
+  listeners: readonly GatewayListener[],
+  findings: Finding[],
+): Pick<GatewaySpec, 'requiredFilters'> {
+  const requiredFilters = readRequirements(annotations[requiredFiltersAnnotation]).map(({ scope, name }) => {
+    if (scope === '' || listeners.some((listener) => listener.name === scope)) return { scope, name };
+    const message = `the Gateway has no listener ${JSON.stringify(scope.slice(0, 80))}, so all listeners require GlobalFilter ${name.slice(0, 80)}; correct the listener's name`;
+    findings.push({
+      code: 'RequirementMisplaced',
+      path: ['metadata', 'annotations', requiredFiltersAnnotation],
+      message,
+    });
+    return { scope: '', name };
+  });
+  return requiredFilters.length === 0 ? {} : { requiredFilters };
 }
 
 export function readListenerSet(spec: RawObject['spec']): Reading<ListenerSetSpec> {

@@ -6,11 +6,13 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { type Cover, coverFindings, coverOf } from '#operator/compile/pipelines/global-filters.ts';
 import { missingGroups } from '#operator/compile/routes/group-warnings.ts';
-import { targetKey } from '#operator/compile/targets.ts';
+import { classOwner, targetKey } from '#operator/compile/targets.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 import { filtersAnnotation } from '../resources/filters-annotation.ts';
 import type { IngressSpec } from '../resources/ingress.ts';
 import { classOfIngress } from './class.ts';
+import { classRequirements, missingFilters } from '#operator/compile/pipelines/required-filters.ts';
+import { namesRequiredBy } from '#operator/resources/required-filters.ts';
 
 export interface Attachments {
   readonly cover: Cover;
@@ -23,7 +25,12 @@ const path = formatPath(['metadata', 'annotations', filtersAnnotation]);
 
 export function attachmentsOf(read: Reader, object: Origin, spec: IngressSpec): Attachments {
   const cover = classCover(read, spec);
-  const diagnostics = [...coverFindings(cover, object), ...groupWarnings(read, object, spec)];
+  // ACME challenges bypass the GlobalFilters, so an Ingress without other paths is not closed by them.
+  const isSolver =
+    spec.defaultBackend === null &&
+    spec.rules.length > 0 &&
+    spec.rules.every(({ paths }) => paths.length > 0 && paths.every(({ challenge }) => challenge));
+  const diagnostics = [...(isSolver ? [] : coverFindings(cover, object)), ...groupWarnings(read, object, spec)];
   const own = spec.filters?.map((reference) => {
     const found = attachedNamed(read, reference, { object, path });
     diagnostics.push(
@@ -63,5 +70,10 @@ export function attachedTitles(read: Reader, spec: IngressSpec): string[] {
 }
 
 export function classCover(read: Reader, spec: IngressSpec): Cover {
-  return coverOf(read, targetKey({ kind: 'IngressClass', name: classOfIngress(read, spec) }, ''));
+  const name = classOfIngress(read, spec);
+  const cover = coverOf(read, targetKey({ kind: 'IngressClass', name }, ''));
+  const names = namesRequiredBy(name, read.get(classRequirements, ''));
+  if (names.length === 0) return cover;
+  const required = { by: `IngressClass ${name}`, namespace: classOwner(read, 'default'), names };
+  return [...cover, ...missingFilters(read, cover, required)];
 }

@@ -29,11 +29,13 @@ import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { targetLookups } from '#operator/compile/targets.ts';
 import { classListeners, findIngress, findService, ingressHostnames } from './policy-targets.ts';
+import { classRequirements } from '#operator/compile/pipelines/required-filters.ts';
 
 export const ingressCompile: CompileHooks = {
   outputs: { Ingress: ingressCell, IngressClass: classCell },
   start(graph, { ingress }) {
     if (ingress !== undefined) graph.set(ingressOptions, '', ingress);
+    if (ingress !== undefined) graph.set(classRequirements, '', ingress.requiredFilters);
     for (const port of ingressPorts) graph.want(ingressListenerCell, port, true);
     for (const key of Object.values(ingress?.streamServices ?? {}))
       if (key !== '') graph.want(streamServicesCell, key, true);

@@ -3,6 +3,7 @@
 import { type NginxOptions, noNginxClass } from '../nginx/annotations/options.ts';
 import { ingressController } from '../resources/class.ts';
 import type { InputKind } from '#operator/compile/engine/graph.ts';
+import type { Requirement } from '#operator/resources/required-filters.ts';
 
 export interface IngressOptions {
   /** Ports for plain HTTP and for TLS. */
@@ -26,6 +27,7 @@ export interface IngressOptions {
   readonly classless: boolean;
   /** Allow Services of type ExternalName as backends. */
   readonly externalNames: boolean;
+  readonly requiredFilters: readonly Requirement[];
   readonly nginx: NginxOptions;
   /** Object keys of the ConfigMaps with the TCP and UDP services of ingress-nginx; `` for none. */
   readonly streamServices: { readonly tcp: string; readonly udp: string };
@@ -45,6 +47,7 @@ export const ingressOfFiles: IngressOptions = {
   classByName: true,
   classless: true,
   externalNames: false,
+  requiredFilters: [],
   nginx: noNginxClass,
   streamServices: { tcp: '', udp: '' },
 };

@@ -77,7 +77,7 @@ function withGroup(
   }
   return missing(
     `no ${kind} has the rule group ${JSON.stringify(name)}`,
-    `correct the name or create one${sharedObjectHint(read, 'waf.enabled')}`,
+    `correct the name or create one${sharedObjectHint(read, 'waf.enabled', { isAlwaysRead: true })}`,
   );
 }
 

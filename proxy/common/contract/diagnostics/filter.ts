@@ -1,4 +1,19 @@
 export const filterDiagnostics = {
+  RequiredFilterMissing: {
+    severity: 'error',
+    isTransient: true,
+    title: 'Required GlobalFilter is missing',
+    cause:
+      "The route's class or Gateway requires a GlobalFilter that does not exist, that the operator may not read, or that has other targets.",
+    remedy:
+      "Restore the GlobalFilter: for a class in the operator's namespace, and for a Gateway in the Gateway's. Until then the route answers 503.",
+  },
+  RequirementMisplaced: {
+    severity: 'warning',
+    title: 'Requirement of a GlobalFilter is misplaced',
+    cause: 'A requirement names the wrong class or listener, or its annotation is misspelt or not on a Gateway.',
+    remedy: 'Correct it as the message says.',
+  },
   AttachedFilterNotFound: {
     severity: 'error',
     isTransient: true,

@@ -1,6 +1,6 @@
 // Gateways and their listeners as targets of GlobalFilters and BackendPolicies.
 
-import type { Reader } from '#operator/compile/engine/graph.ts';
+import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import { find, objects } from '#operator/compile/engine/inputs.ts';
 import { type Cover, coverOf } from '#operator/compile/pipelines/global-filters.ts';
 import { targetKey, type TargetListener, type TargetState } from '#operator/compile/targets.ts';
@@ -17,6 +17,10 @@ import { hostMatchOf } from '../hostnames.ts';
 import { classOf } from './classes.ts';
 import { gatewayStateCell } from './gateways.ts';
 import { allSetListeners } from './set-summary.ts';
+import { missingFilters } from '#operator/compile/pipelines/required-filters.ts';
+import { namesRequiredBy, type Requirement } from '#operator/resources/required-filters.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { findGateway } from './port-settings.ts';
 
 export function findGatewayTarget(
   read: Reader,
@@ -75,8 +79,21 @@ export function listenerTargets({ gateway, parent, name: sectionName }: ServedLi
 }
 
 export function listenerCover(read: Reader, listener: ServedListener): Cover {
-  return coverOf(read, ...listenerTargets(listener));
+  const { gateway, parent, name } = listener;
+  const cover = coverOf(read, ...listenerTargets(listener));
+  const names = namesRequiredBy(parent.startsWith('Gateway/') ? name : '', read.get(requirementsCell, gateway));
+  if (names.length === 0) return cover;
+  const [namespace = ''] = gateway.split('/');
+  return [...cover, ...missingFilters(read, cover, { by: `listener ${name} of Gateway ${gateway}`, namespace, names })];
 }
+
+/** Routes read this cell, so that other edits of their Gateway do not compile them. Key: `namespace/name`. */
+const requirementsCell: CellKind<readonly Requirement[]> = {
+  name: 'gateway-requirements',
+  level: levels.lookups,
+  same: sameValue,
+  compute: (gateway, read) => findGateway(read, gateway)?.object?.spec.requiredFilters ?? [],
+};
 
 /** What the Gateways and listeners that a route names add to its own filters. */
 export function parentChecks(read: Reader, route: TypedObject): { restricts: boolean; through: string[] } | null {
