@@ -35,6 +35,8 @@ const exceptions: readonly (readonly [{ type?: string; host?: RegExp; model?: Re
     { maxTokensField: 'max_completion_tokens', lateSystemRole: 'system' },
   ],
   [{ type: 'azure' }, { anthropicPath: [/\/openai(?:\/v1|\/deployments\/[^/]+)?$/, '/anthropic/v1'] }],
+  [{ type: 'bedrock' }, { anthropicPath: [/\/(?:openai\/v1|anthropic)$/, '/anthropic/v1'] }],
+  [{ host: /^bedrock-mantle\..*\.api\.aws$/ }, { anthropicPath: [/^.*$/, '/anthropic/v1'] }],
   [{ host: /\.deepseek\.com$/ }, { anthropicPath: [/^\/v1$/, '/anthropic/v1'], reasoningField: 'reasoning_content' }],
   [{ host: /\.aliyuncs\.com$/ }, { anthropicPath: [/^\/compatible-mode\/v1$/, '/apps/anthropic/v1'] }],
   [{ host: /\.(?:groq\.com|cerebras\.ai)$/ }, { reasoningField: 'reasoning' }],
@@ -46,7 +48,8 @@ const exceptions: readonly (readonly [{ type?: string; host?: RegExp; model?: Re
     { type: 'mistral', model: /(?:mi|mini|magi|dev|code)stral|[mp]ixtral/i },
     { takesUserAfterTool: false, needsShortCallIds: true, lateSystemRole: 'user' },
   ],
-  [{ model: /^gpt-5\.[4-9]/i }, { effortWithTools: 'none' }],
+  // GPT-5.4 and all later versions. `gpt-35` is Azure's name for GPT-3.5, and in `gpt-7b` the number is a size.
+  [{ model: /^gpt-(?:5\.(?:[4-9]|\d\d)|(?!35)(?:[6-9]|\d\d)(?![\db]))/i }, { effortWithTools: 'none' }],
 ];
 
 export function quirksOf(type: string, host: string, model = ''): Quirks {
