@@ -18,7 +18,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { accessRefusal, consumerWithIdentity, consumerWithKey } from '#proxy/toolkit/consumers/identify.ts';
 import { PlanLimits } from '#proxy/toolkit/consumers/plan-limits.ts';
-import { type ConsumerRefusal, maxTotalsWaitMs, refusals } from '#proxy/toolkit/consumers/refusals.ts';
+import { type ConsumerRefusal, isUsedUp, maxTotalsWaitMs, refusals, usedUpErrorType } from '#proxy/toolkit/consumers/refusals.ts';
 import { type KeyPlace, keyPlaceOf } from './key-places.ts';
 import { consumerAuthSchema, type ConsumerAuthSpec } from './schema.ts';
 
@@ -117,6 +117,9 @@ class ConsumerAuth implements FilterInstance<Result> {
         refusal === refusals.missingKey ? this.challenge : `${this.challenge} error="invalid_token"`,
       );
     if (retryAfterMs > 0) headers.append('Retry-After', String(Math.ceil(retryAfterMs / 1000)));
+    // Clients of language models do not read problem details, and would sleep until the quota's period ends.
+    const forModelClients = isUsedUp(refusal) && { error: { type: usedUpErrorType, code, message } };
+    if (forModelClients) headers.append('X-Should-Retry', 'false');
     const places = refusal === refusals.missingKey ? this.places.map(({ title }) => title).join(' or ') : '';
     const error = getOrInsert(this.errors, code, () =>
       status === 429
@@ -126,7 +129,7 @@ class ConsumerAuth implements FilterInstance<Result> {
     rejectWithProblem(
       ctx,
       error,
-      { code, detail: places === '' ? message : `${message}; send it in ${places}` },
+      { code, detail: places === '' ? message : `${message}; send it in ${places}`, ...forModelClients },
       headers,
     );
     const result = results[status] ?? 'unavailable';

@@ -41,5 +41,16 @@ export const refusals = {
   ),
 };
 
+/** SDKs and agents sleep for as long as `Retry-After` says. If the wait is longer than this, they are told to stop. */
+export const maxRetryWaitMs = 60_000;
+
+/** OpenAI's type of error for an account that is used up. Codex ignores `X-Should-Retry`, and only stops for this type. */
+export const usedUpErrorType = 'insufficient_quota';
+
+/** Whether a quota or budget is used up for longer than a client should wait. */
+export function isUsedUp({ code, retryAfterMs }: ConsumerRefusal): boolean {
+  return (code === 'quota_exceeded' || code === 'budget_exceeded') && retryAfterMs > maxRetryWaitMs;
+}
+
 /** How long a request waits for the totals, which a proxy that has just started has yet to get. */
 export const maxTotalsWaitMs = 3000;

@@ -7,6 +7,7 @@ import { noBody } from '#proxy/protocols/exchange/body-relay.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { maxRetryWaitMs } from '#proxy/toolkit/consumers/refusals.ts';
 import { baseOf, UpstreamResponse } from '#proxy/toolkit/pools/upstream-response.ts';
 import { type Api, type ApiError, errorBody, errorEvents } from '../formats/apis.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
@@ -59,7 +60,7 @@ export class Reply implements Body {
     const headers = jsonHeaders();
     if (error.retryAfterMs > 0) headers.set('Retry-After', String(Math.ceil(error.retryAfterMs / 1000)));
     // SDKs would otherwise sleep until the end of the month.
-    if (error.retryAfterMs > 60_000) headers.set('X-Should-Retry', 'false');
+    if (error.retryAfterMs > maxRetryWaitMs) headers.set('X-Should-Retry', 'false');
     if (error.status === 401) headers.set('WWW-Authenticate', 'Bearer');
     if (error.status === 405) headers.set('Allow', api.method);
     this.ctx.fail(cause);

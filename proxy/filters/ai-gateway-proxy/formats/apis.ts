@@ -2,6 +2,7 @@
 
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { isUsedUp, usedUpErrorType } from '#proxy/toolkit/consumers/refusals.ts';
 import type { Format } from '../providers/presets.ts';
 
 export interface Api {
@@ -92,9 +93,10 @@ export function statusOfErrorType(type: unknown): number | undefined {
   return Number(Object.entries(errorTypes).find(([, name]) => name === type)?.[0]) || undefined;
 }
 
-export function errorBody({ format }: Api, { status, code, message, param, extraFields }: ApiError): object {
+export function errorBody({ format }: Api, error: ApiError): object {
+  const { status, code, message, param, extraFields } = error;
   const type = errorTypes[status] ?? (status < 500 ? 'invalid_request_error' : 'api_error');
-  if (format === 'openai') return { error: { message, type, param, code, ...extraFields } };
+  if (format === 'openai') return { error: { message, type: isUsedUp(error) ? usedUpErrorType : type, param, code, ...extraFields } };
   const details =
     extraFields['details'] ??
     (typeof extraFields['code'] === 'string' ? { error_code: extraFields['code'] } : undefined);
