@@ -28,6 +28,12 @@ const page: z.ZodType<UsageRow[]> = z.array(
     lastMonth: amount,
     leftToday: amount.nullable(),
     leftThisMonth: amount.nullable(),
+    date: text.exactOptional(),
+    month: text.exactOptional(),
+    previousMonth: text.exactOptional(),
+    unpricedTokensToday: amount.exactOptional(),
+    unpricedTokensThisMonth: amount.exactOptional(),
+    unpricedTokensLastMonth: amount.exactOptional(),
   }),
 );
 
@@ -47,7 +53,7 @@ export async function usageCommand(argv: readonly string[], terminal: Terminal):
 
 function formatTable(rows: readonly UsageRow[]): string {
   return aligned([
-    ['NAMESPACE', 'CONSUMER', 'PLAN', 'MEASURE', 'TODAY', 'LEFT', 'THIS MONTH', 'LEFT', 'LAST MONTH'],
+    ['NAMESPACE', 'CONSUMER', 'PLAN', 'MEASURE', 'TODAY', 'LEFT', 'THIS MONTH', 'LEFT', 'LAST MONTH', 'DATE', 'UNPRICED TOKENS'],
     ...rows.map((row) => [
       row.namespace,
       row.controller === '' ? row.consumer : `${row.controller}/${row.consumer}`,
@@ -56,6 +62,13 @@ function formatTable(rows: readonly UsageRow[]): string {
       ...[row.today, row.leftToday, row.thisMonth, row.leftThisMonth, row.lastMonth].map((value) =>
         String(value ?? '-'),
       ),
+      row.date ?? '-',
+      formatUnpriced(row),
     ]),
   ]);
+}
+
+function formatUnpriced({ unpricedTokensThisMonth = 0, unpricedTokensLastMonth = 0 }: UsageRow): string {
+  if (unpricedTokensThisMonth + unpricedTokensLastMonth === 0) return '-';
+  return `${unpricedTokensThisMonth} this month, ${unpricedTokensLastMonth} last month`;
 }

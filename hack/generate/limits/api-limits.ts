@@ -23,7 +23,7 @@ function apiRows(): (readonly [string, string, string, string])[] {
   return [
     ['Consumers of a namespace', count(maxConsumers), 'none', 'the newest get `TooManyConsumers`'],
     [
-      'totals of all Consumers that were active in this month or the last; one each, or three with language models',
+      'totals of all Consumers that were active in this month or the last; one each, or up to four with language models',
       count(ledgers.usage.pages * ledgers.usage.pageSize),
       'none',
       'those of deleted Consumers are dropped. Further ones are not counted, and get 503 if they have a quota',

@@ -15,7 +15,7 @@ import { type Storage, storageOf, type StoragePlace } from './storage.ts';
 
 const saveIntervalMs = 10_000;
 
-interface ServiceDeps extends StoragePlace, Pick<LedgerDeps, 'consumerOf'> {
+interface ServiceDeps extends StoragePlace, Pick<LedgerDeps, 'consumerOf' | 'isExpendable'> {
   readonly topic: LedgerTopic;
   /** What is counted, for the log. */
   readonly title: string;
@@ -125,10 +125,10 @@ export class LedgerService implements AsyncDisposable {
   }
 
   private async load([first, ...others]: readonly Storage[]): Promise<Ledger> {
-    const { topic, cluster, consumerOf } = this.deps;
+    const { topic, cluster, consumerOf, isExpendable } = this.deps;
     const wallClock = (): number => Math.floor(cluster?.client.serverClock.now() ?? Date.now());
     // Read page 0 first. It records which batches are saved, so the other pages must be at least as new.
     const texts = [(await first?.read()) ?? '', ...(await Promise.all(others.map((page) => page.read())))];
-    return new Ledger(topic, texts, { now: () => performance.now(), wallClock, consumerOf });
+    return new Ledger(topic, texts, { now: () => performance.now(), wallClock, consumerOf, isExpendable });
   }
 }

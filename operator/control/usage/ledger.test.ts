@@ -43,6 +43,8 @@ class Fleet {
   readonly removed = new Set<string>();
   readonly consumerOf = (id: string) =>
     this.removed.has(id) ? undefined : this.topic === 'usage' ? `${'n'.repeat(63)}/${'c'.repeat(63)}` : '';
+  readonly expendable = new Set<string>();
+  readonly isExpendable = (id: string) => this.expendable.has(id);
   readonly stored: string[] = [];
   readonly topic: LedgerTopic;
   ledger: Ledger;

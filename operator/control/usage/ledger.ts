@@ -29,6 +29,8 @@ import { closedDayMs, ClosedDays } from './closed-days.ts';
 const maxSenders = 2_000;
 /** Limits the changes in a result of a paged ledger, so that they fit into one message together with a whole page. */
 const paging = { rounds: 4, changesPerRound: 1_500 };
+/** A ConfigMap holds 1 MiB. */
+const maxPageBytes = 1_000_000;
 
 const storedShape = z.object({
   version: z.literal(1),
@@ -54,7 +56,10 @@ interface Budget {
   use: BudgetUse;
   /** The total of the month before the one that `use` counts. */
   previous: number;
-  /** `namespace/name`, so that a deleted Consumer can still be billed. `` for the consumers of a controller. */
+  /**
+   * Lets a deleted consumer still be billed: `namespace/name` of a Consumer, or `namespace/controller/name` for the
+   * consumers of a controller. Releases up to 0.8 store `` for the latter.
+   */
   consumer: string;
   reserved: number;
   changedIn: number;
@@ -67,6 +72,8 @@ export interface LedgerDeps {
   readonly wallClock: () => number;
   /** Returns the value for the field `consumer` of a budget. Returns undefined if no object configures this budget. */
   readonly consumerOf: (id: string) => string | undefined;
+  /** Whether a total enforces no limit, and gives its place in a full ledger to one that does. */
+  readonly isExpendable: (id: string) => boolean;
 }
 
 const newSender = (counted = 0) => ({
@@ -80,6 +87,8 @@ const newSender = (counted = 0) => ({
 
 export class Ledger {
   readonly budgets = new Map<string, Budget>();
+  /** How often use was dropped, or an expendable total evicted, because the ledger was full. */
+  dropped = 0;
   private readonly pages: readonly Page[];
   private readonly pageSize: number;
   private readonly senders = new Map<string, ReturnType<typeof newSender>>();
@@ -100,6 +109,7 @@ export class Ledger {
     this.clockOffset = deps.wallClock() - deps.now();
     this.pageSize = ledgers[topic].pageSize;
     this.pages = Array.from({ length: ledgers[topic].pages }, (_, index) => this.readPage(texts[index] ?? '', index));
+    this.nameTotals();
     for (const [name, counted] of this.pages[0]?.counted ?? []) this.senders.set(name, newSender(counted));
   }
 
@@ -169,7 +179,7 @@ export class Ledger {
       totals,
       time,
       senders,
-      isFull: this.budgets.size >= this.pages.length * this.pageSize,
+      isFull: this.budgets.size >= this.pages.length * this.pageSize && this.findExpendable() === undefined,
       ...(isPaged && { pages: this.pages.findLastIndex(({ budgets }) => budgets.size > 0) + 1 }),
       ...(page !== undefined && { page }),
     };
@@ -181,25 +191,23 @@ export class Ledger {
    */
   makeRoom(): void {
     this.closedDays.forgetOld();
-    const { size } = this.budgets;
-    if (size < 0.9 * this.pages.length * this.pageSize) return;
+    this.nameTotals();
+    if (this.budgets.size < 0.9 * this.pages.length * this.pageSize) return;
     const idle = [...this.budgets].filter(([, { reserved }]) => reserved === 0);
     const removed = idle.filter(([id]) => this.deps.consumerOf(id) === undefined);
     const byNamespace = Map.groupBy(removed, ([, { consumer }]) => consumer.split('/')[0]);
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
+    // The ledger with a single page promises its room to the budgets of this month, so those of last month go too.
+    const dropsLastMonth =
+      this.pages.length === 1 &&
+      [...this.budgets.keys()].filter((id) => !this.deps.isExpendable(id)).length >= 0.9 * this.pageSize;
     const unused = idle.filter(([id, { consumer }]) => {
       const { use, lastMonth } = this.useOf(id);
       // The clock may be wrong after a jump, and every budget would then look unused.
       if (this.deps.now() - this.clockSetAt < closedDayMs) return false;
-      return use[1] === 0 && (lastMonth === 0 || consumer === '');
+      return use[1] === 0 && (lastMonth === 0 || consumer === '' || dropsLastMonth);
     });
-    for (const [id, { page }] of [...largest, ...unused]) {
-      this.budgets.delete(id);
-      page.budgets.delete(id);
-      page.changes++;
-    }
-    // A new term makes the proxies fetch all totals again.
-    if (this.budgets.size < size) this.term = randomUUID();
+    for (const [id] of [...largest, ...unused]) this.evict(id);
   }
 
   /** The pages to store, in this order. Null if everything is saved. Call `saved` once all are stored. */
@@ -262,11 +270,42 @@ export class Ledger {
     return page;
   }
 
+  /** Names the totals that were stored without a name, so that they stay readable once their consumer is deleted. */
+  private nameTotals(): void {
+    for (const [id, budget] of this.budgets) {
+      if (budget.consumer !== '') continue;
+      budget.consumer = this.deps.consumerOf(id) ?? '';
+      if (budget.consumer !== '') budget.page.changes++;
+    }
+  }
+
   private insert(id: string, budget: Budget): Budget {
     this.budgets.get(id)?.page.budgets.delete(id);
     this.budgets.set(id, budget);
     budget.page.budgets.set(id, budget);
     return budget;
+  }
+
+  /** Frees a place in the full ledger for the total `id`, unless that total is expendable itself. Returns its page. */
+  private evictFor(id: string): Page | undefined {
+    this.dropped++;
+    const evicted = this.deps.isExpendable(id) ? undefined : this.findExpendable();
+    return evicted === undefined ? undefined : this.evict(evicted);
+  }
+
+  private findExpendable(): string | undefined {
+    return this.budgets.keys().find((id) => this.deps.isExpendable(id));
+  }
+
+  private evict(id: string): Page | undefined {
+    const page = this.budgets.get(id)?.page;
+    if (page === undefined) return undefined;
+    this.budgets.delete(id);
+    page.budgets.delete(id);
+    page.changes++;
+    // A new term makes the proxies fetch all totals again.
+    this.term = randomUUID();
+    return page;
   }
 
   private release(sender: { last: BudgetEntries }): void {
@@ -277,7 +316,7 @@ export class Ledger {
   private add(id: string, use: BudgetUse, reserved: number): void {
     let budget = this.budgets.get(id);
     if (budget === undefined) {
-      const page = this.pages.find(({ budgets }) => budgets.size < this.pageSize);
+      const page = this.pages.find(({ budgets }) => budgets.size < this.pageSize) ?? this.evictFor(id);
       if (page === undefined) return;
       budget = this.insert(id, {
         page,
@@ -308,16 +347,18 @@ function lastMonthAt(time: number, [usedAt, month]: BudgetUse, previous: number)
   return time < endOfMonth(end) ? month : 0;
 }
 
-function formatPage(page: Page, counted: ReadonlyMap<string, number>): string {
+function formatPage(page: Page, counted: ReadonlyMap<string, number>, maxName = 512): string {
   const budgets = [...page.budgets].toSorted(byId);
   const included = new Map([...page.counted].filter(([name]) => !counted.has(name)));
   for (const [name, number] of counted) included.set(name, Math.max(number, page.counted.get(name) ?? 0));
-  return JSON.stringify({
+  const text = JSON.stringify({
     version: 1,
     accounts: Object.fromEntries(budgets.map(([id, { use }]) => [id, use])),
     counted: Object.fromEntries([...included].slice(-maxSenders)),
-    details: budgets.map(([, { previous, consumer }]) => [previous, consumer]),
+    details: budgets.map(([, { previous, consumer }]) => [previous, consumer.length > maxName ? '' : consumer]),
   });
+  // Thousands of very long names must not keep the totals from being saved.
+  return Buffer.byteLength(text) <= maxPageBytes || maxName < 1 ? text : formatPage(page, counted, maxName / 2);
 }
 
 function byId([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {

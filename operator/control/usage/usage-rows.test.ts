@@ -11,6 +11,7 @@ it.each([
   ['=f("a",1)', `"'=f(""a"",1)"`],
 ])('keeps the name %s text in CSV', (consumer, field) => {
   const counts = { today: 1, thisMonth: 2.5, lastMonth: 0, leftToday: null, leftThisMonth: 3 };
-  const csv = usageCsv([{ namespace: 'a', consumer, controller: '', plan: '', measure: 'usd', ...counts }]);
-  expect(csv.split('\n')[1]).toBe(`a,${field},,,usd,1,2.5,0,,3`);
+  const added = { date: '2030-01-31', month: '2030-01', previousMonth: '2029-12', unpricedTokensThisMonth: 7 };
+  const csv = usageCsv([{ namespace: 'a', consumer, controller: '', plan: '', measure: 'usd', ...counts, ...added }]);
+  expect(csv.split('\n')[1]).toBe(`a,${field},,,usd,1,2.5,0,,3,2030-01-31,2030-01,2029-12,,7,`);
 });

@@ -1,5 +1,5 @@
-// Runs the usage ledger for the budgets in `consumers` of AIGatewayControllers, and exports their metrics. Objects of
-// the kind Consumer have a separate ledger.
+// Runs the usage ledger for the `consumers` of AIGatewayControllers, and exports the metrics of their budgets. Objects
+// of the kind Consumer have a separate ledger.
 
 import { LedgerService } from '#operator/control/usage/ledger-service.ts';
 import { readUsage } from '#operator/control/usage/read-usage.ts';
@@ -7,6 +7,7 @@ import type { Running, StartContext } from '#operator/extension.ts';
 import {
   type BudgetLimits,
   budgetIdOf,
+  type Measure,
   type Period,
   periods,
   unitsPerDollar,
@@ -18,18 +19,23 @@ interface Budget {
   /** `namespace/name`. */
   readonly controller: string;
   readonly consumer: string;
-  readonly measure: 'tokens' | 'usd';
-  readonly limits: BudgetLimits;
+  readonly measure: Measure;
+  /** Undefined if the use is only counted. */
+  readonly limits: BudgetLimits | undefined;
 }
 
 const prefix = 'AIGatewayController/';
 
 export function startBudgets(context: StartContext): Running {
-  /** The configured budgets, by their ID in the ledger. */
+  /** The totals of the configured consumers, by their ID in the ledger. */
   const budgets = new Map<string, Budget>();
-  const consumerOf = (id: string) => (budgets.has(id) ? '' : undefined);
+  const consumerOf = (id: string) => {
+    const budget = budgets.get(id);
+    return budget && `${budget.controller}/${budget.consumer}`;
+  };
+  const isExpendable = (id: string) => budgets.get(id)?.limits === undefined;
   const service = context.run.use(
-    new LedgerService({ ...context, topic: 'tokens', title: 'AI budgets', names: ['ai-budgets'], consumerOf }),
+    new LedgerService({ ...context, topic: 'tokens', title: 'AI budgets', names: ['ai-budgets'], consumerOf, isExpendable }),
   );
   return {
     compiled(delta) {
@@ -40,11 +46,15 @@ export function startBudgets(context: StartContext): Running {
       }
     },
     async usage() {
-      if (budgets.size === 0) return [];
       const ledger = await service.read();
-      return [...budgets.values()].flatMap(({ controller: owner, consumer, measure, limits }) => {
-        const [namespace = '', controller = ''] = owner.split('/');
-        return readUsage(ledger, { namespace, consumer, controller, plan: '' }, measure, limits) ?? [];
+      // The ledger also knows the consumers that were removed.
+      const stored = ledger.budgets.values().map(({ consumer }) => consumer);
+      return [...new Set([...budgets.keys().map(consumerOf), ...stored])].flatMap((key = '') => {
+        const [namespace = '', controller = '', consumer = ''] = key.split('/');
+        return (['tokens', 'usd'] as const).flatMap((measure) => {
+          const limits = budgets.get(budgetIdOf(`${namespace}/${controller}`, consumer, measure))?.limits;
+          return readUsage(ledger, { namespace, consumer, controller, plan: '' }, measure, limits) ?? [];
+        });
       });
     },
     open({ fleet, metrics }) {
@@ -58,9 +68,8 @@ function replaceBudgets(all: Map<string, Budget>, controller: string, { budgets 
   if (budgets === undefined) return;
   for (const [id, budget] of all) if (budget.controller === controller) all.delete(id);
   for (const { name: consumer, ...byMeasure } of budgets) {
-    for (const measure of ['tokens', 'usd'] as const) {
-      const limits = byMeasure[measure];
-      if (limits !== undefined)
+    for (const measure of ['tokens', 'usd', 'unpriced'] as const) {
+      const limits = measure === 'unpriced' ? undefined : byMeasure[measure];
         all.set(budgetIdOf(controller, consumer, measure), { controller, consumer, measure, limits });
     }
   }
@@ -69,22 +78,26 @@ function replaceBudgets(all: Map<string, Budget>, controller: string, { budgets 
 function registerMetrics(metrics: Metrics, service: LedgerService, budgets: ReadonlyMap<string, Budget>): void {
   const gauge = (name: string, help: string, read: (id: string, period: Period) => number | undefined): void =>
     metrics.gauge({ name, help }, () =>
-      [...(service.ledger === null ? [] : budgets)].flatMap(([id, { controller, consumer, measure }]) =>
+      [...(service.ledger === null ? [] : budgets)].flatMap(([id, { controller, consumer, measure, limits }]) =>
         periods.flatMap((period): Sample[] => {
-          const value = name.endsWith(measure) ? read(id, period) : undefined;
+          const value = limits !== undefined && name.endsWith(measure) ? read(id, period) : undefined;
           const unit = measure === 'usd' ? unitsPerDollar : 1;
           return value === undefined ? [] : [[{ controller, consumer, period: period.name }, value / unit]];
         }),
       ),
     );
   const used = (id: string, { index }: Period) => service.ledger?.useOf(id).use[index];
-  const limit = (id: string, { name }: Period) => budgets.get(id)?.limits[name];
+  const limit = (id: string, { name }: Period) => budgets.get(id)?.limits?.[name];
   gauge('easegress_ai_budget_used_tokens', 'Tokens used in this period.', used);
   gauge('easegress_ai_budget_limit_tokens', 'Tokens allowed in a period.', limit);
   gauge('easegress_ai_budget_used_usd', 'US dollars used in this period.', used);
   gauge('easegress_ai_budget_limit_usd', 'US dollars allowed in a period.', limit);
   metrics.gauge({ name: 'easegress_ai_budget_consumers', help: 'Consumers whose totals the leader keeps.' }, () =>
     service.ledger === null ? [] : [[{}, service.ledger.budgets.size]],
+  );
+  metrics.counter(
+    { name: 'easegress_ai_budget_dropped_total', help: 'Counts that the leader has dropped for lack of room.' },
+    () => (service.ledger === null ? [] : [[{}, service.ledger.dropped]]),
   );
   metrics.counter(
     { name: 'easegress_ai_budget_storage_errors_total', help: 'Failures to read or save totals.' },

@@ -3,7 +3,7 @@
 import { LedgerService } from '#operator/control/usage/ledger-service.ts';
 import { readUsage } from '#operator/control/usage/read-usage.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
-import { budgetIdOf, measures } from '#proxy/common/contract/reports/budgets.ts';
+import { budgetIdOf, type Measure, measures } from '#proxy/common/contract/reports/budgets.ts';
 import type { ConsumerFacts } from './compile/directory.ts';
 
 const prefix = 'Consumer/';
@@ -14,8 +14,10 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
   const consumers = new Map<string, ConsumerFacts>();
   /** `namespace/name` of the Consumer, by the ID of each of its budgets. */
   const owners = new Map<string, string>();
+  /** The same for its count of unpriced tokens, which enforces no limit. */
+  const unpriced = new Map<string, string>();
   const service = context.run.use(
-    new LedgerService({ ...context, topic: 'usage', title: 'Consumers', names, consumerOf: (id) => owners.get(id) }),
+    new LedgerService({ ...context, topic: 'usage', title: 'Consumers', names, consumerOf: (id) => owners.get(id) ?? unpriced.get(id), isExpendable: (id) => unpriced.has(id) }),
   );
   return {
     compiled(delta) {
@@ -23,11 +25,15 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
         if (!objectKey.startsWith(prefix)) continue;
         const key = objectKey.slice(prefix.length);
         if (facts === null) {
-          for (const id of budgetIdsOf(key)) owners.delete(id);
+          for (const measure of measures) owners.delete(idOf(key, measure));
+          unpriced.delete(idOf(key, 'unpriced'));
           consumers.delete(key);
           continue;
         }
-        if (!consumers.has(key)) for (const id of budgetIdsOf(key)) owners.set(id, key);
+        if (!consumers.has(key)) {
+ for (const measure of measures) owners.set(idOf(key, measure), key);
+ unpriced.set(idOf(key, 'unpriced'), key);
+}
         // Type-safe because the cell of the Consumer makes the facts with this key.
         consumers.set(key, facts as ConsumerFacts);
       }
@@ -56,7 +62,7 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
   };
 }
 
-function budgetIdsOf(key: string): string[] {
+function idOf(key: string, measure: Measure): string {
   const [namespace = '', name = ''] = key.split('/');
-  return measures.map((measure) => budgetIdOf(namespace, name, measure));
+  return budgetIdOf(namespace, name, measure);
 }

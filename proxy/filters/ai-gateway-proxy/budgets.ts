@@ -10,9 +10,10 @@ import { refusals } from '#proxy/toolkit/consumers/refusals.ts';
 import type { BudgetTable, Settle } from '#proxy/limits/usage/budget-table.ts';
 import { toApiError } from './consumers.ts';
 import { ApiError } from './formats/apis.ts';
-import { Tokens } from './formats/tokens.ts';
+import type { Tokens } from './formats/tokens.ts';
 import type { Target } from './providers/models.ts';
 import type { AiGatewaySpec } from './schema.ts';
+import { type Charge, sumCharges } from './usage/finished-call.ts';
 import type { CostOf } from './usage/prices.ts';
 
 interface PlannedCall {
@@ -23,10 +24,10 @@ interface PlannedCall {
 }
 
 export interface BudgetReservation {
-  /** The targets that the consumer may use. */
-  readonly targets: Target[];
-  /** Replaces the reservation by the real usage, at the price of `target`, which is the last one that was called. */
-  settle(tokens: Tokens, target: Target | undefined): void;
+  /** Why the consumer's budget in dollars does not allow a call of `model` at this target. Null if it does. */
+  refusalOf(target: Target, model: string): ApiError | null;
+  /** Replaces the reservation by the real usage. */
+  settle(charges: readonly Charge[]): void;
 }
 
 export const unknownBudget = new ApiError(
@@ -49,54 +50,56 @@ const modelNotPriced = new ApiError(
 
 export class Budgets {
   private readonly controller: string;
+  private readonly scope: FilterScope;
   private readonly costOf: CostOf;
-  /** The counters for the controller's own `consumers`; null if none of them has a budget. */
+  /** The counters for the controller's own `consumers`; null if there are none. */
   private readonly listed: BudgetTable | null;
   /** The counters and plans for objects of the kind Consumer; null without `consumerSelector`. */
   private readonly plans: PlanLimits | null;
 
   constructor({ controller, consumers = [], consumerSelector }: AiGatewaySpec, scope: FilterScope, costOf: CostOf) {
     this.controller = controller;
+    this.scope = scope;
     this.costOf = costOf;
-    this.listed = consumers.some(({ budget }) => budget !== undefined) ? openBudgetTable('tokens', scope) : null;
+    const needsTotals = consumers.some(({ budget }) => budget !== undefined);
+    this.listed = consumers.length > 0 ? openBudgetTable('tokens', scope, needsTotals) : null;
     this.plans = consumerSelector === undefined ? null : new PlanLimits(scope, true);
   }
 
-  /** Throws ApiError if the consumer has a dollar budget and `model`, such as that of an advisor tool, has no known price. */
-  requirePrice(consumer: Consumer | null, target: Target, model: string): void {
-    if (consumer?.content.usd !== undefined && this.costOf(target, model, new Tokens()) === null) throw modelNotPriced;
-  }
-
-  /**
-   * Reserves the call's estimate, or returns the error for the client. Returns null for an entry of `consumers` without
-   * a budget, which is not counted. The usage of a Consumer object is always counted.
-   */
+  /** Reserves the call's estimate, or returns the error for the client. Consumers without a budget are counted too. */
   reserve(ctx: RequestContext, consumer: Consumer, call: PlannedCall): BudgetReservation | ApiError | null {
     const { requestedModel, estimate } = call;
-    const { tokens, usd } = consumer.content;
+    const { usd } = consumer.content;
     const plans = consumer.directory.owner === this.controller ? null : this.plans;
-    const table = plans?.budgets ?? (tokens === undefined ? null : this.listed);
+    const table = plans?.budgets ?? this.listed;
     if (table === null) return null;
     const costs = usd === undefined ? [] : call.targets.map((target) => this.costOf(target, requestedModel, estimate));
-    const targets = call.targets.filter((_, index) => costs[index] !== null);
-    if (targets.length === 0) return modelNotPriced;
+    const priced = call.targets.filter((_, index) => costs[index] !== null);
+    if (priced.length === 0) {
+      for (const _target of call.targets) this.scope.count('skipped');
+      return modelNotPriced;
+    }
     const refusal = plans?.admit(ctx, consumer) ?? null;
     if (refusal !== null) return refusal === refusals.unknownQuota ? unknownBudget : toApiError(refusal);
     const settleTokens = reserveIn(table, consumer, 'tokens', estimate.input + estimate.output);
     if (settleTokens instanceof ApiError) return settleTokens;
     // Any of the targets may end up answering, so the highest price is reserved.
-    const highestCost = Math.max(0, ...costs.map((cost) => cost ?? 0));
-    const settleMoney =
-      usd === undefined && plans === null ? null : reserveIn(table, consumer, 'usd', moneyUnits(highestCost));
-    if (settleMoney instanceof ApiError) {
+    const money = reserveIn(table, consumer, 'usd', moneyUnits(Math.max(0, ...costs.map((cost) => cost ?? 0))));
+    if (money instanceof ApiError && !continuesForFree(money, priced)) {
       settleTokens?.(0);
-      return settleMoney;
+      return money;
     }
     return {
-      targets,
-      settle: (used, target) => {
-        settleTokens?.(used.input + used.output);
-        settleMoney?.(target === undefined ? 0 : moneyUnits(this.costOf(target, requestedModel, used) ?? highestCost));
+      refusalOf: (target, model) => {
+        if (money instanceof ApiError) return isFree(target) ? null : money;
+        return usd !== undefined && this.costOf(target, model, estimate) === null ? modelNotPriced : null;
+      },
+      settle: (charges) => {
+        const { tokens, cost, unpriced } = sumCharges(charges);
+        settleTokens?.(tokens.input + tokens.output);
+        if (typeof money === 'function') money(moneyUnits(cost ?? 0));
+        else table.count(consumer.budgetKey('usd'), moneyUnits(cost ?? 0));
+        table.count(consumer.budgetKey('unpriced'), unpriced);
       },
     };
   }
@@ -104,6 +107,18 @@ export class Budgets {
   dispose(): void {
     this.plans?.dispose();
   }
+}
+
+/** Whether a call that the budget in dollars has refused goes on with the free ones among its `targets`. */
+function continuesForFree({ code }: ApiError, targets: readonly Target[]): boolean {
+  // A reservation ends soon, so the client should retry for its first target rather than get a fallback.
+  if (code === 'budget_reserved') return targets.slice(0, 1).some(isFree);
+  return code === 'budget_exceeded' && targets.some(isFree);
+}
+
+/** A list price of zero does not count, because the provider may have begun to charge since the list was made. */
+function isFree({ price }: Target): boolean {
+  return price !== undefined && Object.values(price).every((dollars) => dollars === 0);
 }
 
 /** Returns the function that settles the reservation, or the refusal. Null if the usage cannot be counted but has no limit. */

@@ -21,8 +21,9 @@ export const aiGatewayProxy = defineFilter({
       models: new Models(spec, scope),
       consumers: new Consumers(spec, scope),
       budgets: new Budgets(spec, scope, costOf),
+      costOf,
       keepAliveMs: durationMs(spec.keepAliveInterval),
-      record: createRecorder(spec, scope, costOf),
+      record: createRecorder(spec, scope),
     };
     return {
       // Above the filter's own limit, so that most 413s have the format of the API.

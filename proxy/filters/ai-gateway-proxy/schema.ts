@@ -92,7 +92,7 @@ const common = {
 export const expandedAiGatewaySchema = defineFilterSchema({
   ...common,
   spec: expanded,
-  events: ['fallback', 'rested', 'crowded'],
+  events: ['fallback', 'rested', 'skipped', 'crowded'],
   refusals: ({ consumers, consumerSelector }) => [consumers, consumerSelector].filter((part) => part !== undefined),
   usesConsumers: ({ consumerSelector }) => consumerSelector !== undefined,
   pools: ({ providers }) =>

@@ -29,15 +29,18 @@ const head = {
   isFull: 4,
   crashes: 5,
   term: 6,
-  size: 7,
+  needsTotals: 7,
+  size: 8,
 } as const;
 /**
  * Offsets in a row, which starts with two cells for the budget's ID. `used` and `unsent` each have four cells: a time, and
  * the amounts of its minute, day and month. `unsent` is the part of `used` that was not reported to the leader yet.
  * `listedIn` equals the head's `term` if the leader has this budget, or `listedOnDisk` if it had it before a restart.
+ * Otherwise it is `expendable` if the row enforces no limit, so that a row with a limit may take its place in a full table.
  */
 const cell = { listedIn: 2, reserved: 3, reservedElsewhere: 4, used: 5, unsent: 9, size: 13 } as const;
 const listedOnDisk = -1;
+const expendable = -2;
 /** Whether a row has something to report. Those close to a limit go first, since a report may not have room for all. */
 const mark = { none: 0, changed: 1, urgent: 2 } as const;
 /** A row is urgent if this many times its unsent use would exhaust a limit. */
@@ -86,7 +89,13 @@ export class BudgetTable {
     return this.at(head.isWanted) === 1;
   }
 
-  want(): void {
+  /** Whether a filter enforces limits. A proxy that only counts can serve without the leader's totals. */
+  get needsTotals(): boolean {
+    return this.at(head.needsTotals) === 1;
+  }
+
+  want(needsTotals = true): void {
+    if (needsTotals) this.cells[head.needsTotals] = 1;
     this.cells[head.clockOffset] ||= Date.now() - this.now();
     this.cells[head.term] ||= 1;
     this.cells[head.isWanted] = 1;
@@ -124,10 +133,12 @@ export class BudgetTable {
   /** Admits a request while anything is left, because coding agents allow more output than a minute's budget has. */
   reserve(key: BudgetKey, limits: BudgetLimits, amount: number, now = this.now()): Settle | BudgetRefusal {
     if (!this.hasTotals && (limits.day ?? limits.month) !== undefined) return 'unknown';
+    const hasLimit = (limits.month ?? limits.day ?? limits.minute) !== undefined;
     lock(this.words, lockWord);
-    const row = this.find(key);
+    const row = this.find(key, hasLimit);
     const refusal = row === -1 ? 'full' : this.refusalOf(row, limits, now);
     if (refusal === null) {
+      if (!this.isListed(row)) this.cells[row + cell.listedIn] = hasLimit ? 0 : expendable;
       this.left -= amount;
       this.add(row + cell.reserved, amount);
       const isUrgent = this.left < urgencyFactor * (amount + this.at(row + cell.unsent + 1));
@@ -141,6 +152,12 @@ export class BudgetTable {
       if (isOpen) this.settle(key, crashes === this.at(head.crashes) ? amount : 0, Math.min(used, maxCharge));
       isOpen = false;
     };
+  }
+
+  /** Adds use for which nothing was reserved. */
+  count(key: BudgetKey, used: number): void {
+    const settle = used > 0 ? this.reserve(key, {}, 0) : null;
+    if (typeof settle === 'function') settle(used);
   }
 
   /** A crashed thread never settles. Rows do not record who has reserved, so all reservations end. */
@@ -187,7 +204,7 @@ export class BudgetTable {
       const key = budgetKey(budget);
       const sent = uncounted.map((batch) => batch[budget]?.[0] ?? noUse);
       lock(this.words, lockWord);
-      const row = this.find(key);
+      const row = this.find(key, true);
       if (row !== -1) {
         const known = useAt(this.time(), this.useIn(row + cell.used));
         const used = useAt(known[0], total, this.useIn(row + cell.unsent), ...sent);
@@ -294,7 +311,7 @@ export class BudgetTable {
     lock(this.words, lockWord);
     const row = this.find(key);
     if (row !== -1) {
-      this.add(row + cell.reserved, -reserved);
+      this.add(row + cell.reserved, -Math.min(reserved, this.at(row + cell.reserved)));
       this.advance(row, this.time());
       for (let index = 1; index <= periods.length; index++) {
         this.add(row + cell.used + index, used);
@@ -314,9 +331,10 @@ export class BudgetTable {
     }
   }
 
-  /** Creates the row if necessary. -1 if the table has no room. */
-  private find(key: BudgetKey): number {
+  /** Creates the row if necessary. With `mayEvict`, it may replace an expendable row. -1 if the table has no room. */
+  private find(key: BudgetKey, mayEvict = false): number {
     let free = -1;
+    let evictable = -1;
     for (let probe = 0; probe < maxProbes; probe++) {
       const index = (key[0] + probe) & (this.marks.length - 1);
       const row = rowAt(index);
@@ -324,9 +342,11 @@ export class BudgetTable {
       // Reuse the least recently used row, because the usage in a recent one may still be on its way to the leader.
       const isOlder = free === -1 || this.at(row + cell.used) < this.at(free + cell.used);
       if (isOlder && !this.isListed(row) && this.marks[index] === mark.none) free = row;
+      if (mayEvict && this.at(row + cell.listedIn) === expendable) evictable = row;
       // Rows are reused but never emptied, so the key cannot be behind an empty one.
       if (this.at(row) === 0) break;
     }
+    if (free === -1) free = evictable;
     if (free !== -1) this.cells.fill(0, free, free + cell.size).set(key, free);
     return free;
   }

@@ -146,13 +146,13 @@ export class PlanLimits {
   }
 }
 
-export function openBudgetTable(topic: LedgerTopic, scope: FilterScope): BudgetTable {
+export function openBudgetTable(topic: LedgerTopic, scope: FilterScope, needsTotals = true): BudgetTable {
   const table = new BudgetTable(
     topic,
     (key, words) => scope.sharedByAll(key, words),
     () => scope.now(),
   );
-  table.want();
+  table.want(needsTotals);
   return table;
 }
 

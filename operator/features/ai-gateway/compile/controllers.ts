@@ -57,9 +57,7 @@ export const controllerCell: CellKind<Output> = {
       sources: [source],
       imported: false,
     });
-    const budgets = (spec.consumers ?? []).flatMap(({ name, budget }) =>
-      budget ? { name, ...budgetLimits(budget) } : [],
-    );
+    const budgets = (spec.consumers ?? []).map(({ name, budget }) => ({ name, ...budgetLimits(budget) }));
     const facts: BudgetFacts = { budgets };
     const shared = findDuplicateKeys(spec.consumers ?? [], values ?? {}, source.origin);
     return {

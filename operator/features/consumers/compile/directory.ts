@@ -16,7 +16,7 @@ import { notFound, hasErrors } from '#operator/compile/tenancy/references.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 import { planContentOf, rankOf, recordCell } from './records.ts';
 
-/** The limit per namespace. A Consumer has up to three usage totals, so one namespace cannot fill the leader's ledger. */
+/** The limit per namespace. A Consumer has up to four usage totals, so one namespace cannot fill the leader's ledger. */
 export const maxConsumers = 15_000;
 const shardCount = 64;
 

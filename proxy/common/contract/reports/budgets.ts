@@ -19,7 +19,8 @@ export const ledgers = {
 export type LedgerTopic = keyof typeof ledgers;
 
 export const measures = ['requests', 'tokens', 'usd'] as const;
-export type Measure = (typeof measures)[number];
+/** `unpriced` counts the tokens that `usd` leaves out because their price is unknown. It never has a limit. */
+export type Measure = (typeof measures)[number] | 'unpriced';
 /** Money is counted in whole millionths of a dollar, so that sums are exact. */
 export const unitsPerDollar = 1e6;
 

@@ -1,12 +1,12 @@
 // One request to one provider. It reads the answer and passes it to the client, and ends with exactly one call of its listener.
 //
-//   events            ─▶ passed on or translated as they come; the first content commits the attempt
+//   events            ─▶ passed on or translated as they come; the first content commits the attempt, as do 30 s of events
 //   JSON up to 4 MiB  ─▶ read whole, so that a cut can still fall back
 //   larger JSON       ─▶ commits, and streams on
 
 import { isMapping, mappingOf, tryJson } from '#proxy/common/primitives/mapping.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
-import type { RequestContext } from '#proxy/pipeline/filter.ts';
+import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
 import { noBody } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
@@ -36,6 +36,7 @@ export interface Failure {
 
 export interface AttemptPlan {
   readonly ctx: RequestContext;
+  readonly clock: Pick<FilterScope, 'now' | 'timer'>;
   readonly reply: Reply;
   readonly target: Target;
   /** The API that the provider is called with. */
@@ -47,6 +48,9 @@ export interface AttemptPlan {
   readonly hidesUsage: boolean;
   readonly estimatedInput: number;
 }
+
+/** `whole`: the answer is complete. `cancelled`: the client has left before that. */
+export type AttemptEnd = 'whole' | 'failed' | 'cancelled';
 
 export interface AttemptListener {
   /** The client gets content, so no other target may be tried. */
@@ -60,6 +64,10 @@ export interface AttemptListener {
 const passedHeaders = ['content-type', 'retry-after', 'retry-after-ms', 'request-id', 'x-request-id'];
 /** Of a JSON response that is too large to buffer, this much of its start and end is kept to find the usage. */
 const edgeBytes = 4096;
+/** How long events without content are held back. Codex ignores comments, and gives up on a stream without events. */
+const maxOpeningMs = 30_000;
+/** After an error in a stream, the usage may follow in a further event. A stream that stays open gets this long for it. */
+const lateUsageMs = 250;
 
 export class Attempt implements UpstreamCallbacks, BodySink {
   readonly plan: AttemptPlan;
@@ -76,6 +84,10 @@ export class Attempt implements UpstreamCallbacks, BodySink {
   private call: UpstreamCall | null = null;
   private body = noBody;
   private isOver = false;
+  /** The provider has the request. False again while a Retry policy waits. */
+  private isSent = false;
+  private answeredAt = 0;
+  private stopAwaitingUsage: (() => void) | null = null;
   private events: EventReader | null = null;
   private translation: MessageStream | null = null;
   /** All of a JSON response, or its start and its end once it is committed. */
@@ -103,6 +115,20 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     return this.events.hasFailed ? 'provider_error' : '';
   }
 
+  /** What the provider bills for this attempt, which has ended in the given way. Null if the provider bills nothing. */
+  billedTokens(end: AttemptEnd): Tokens | null {
+    const { tokens, events } = this;
+    const isFinal = end === 'whole' || (events?.hasFinalUsage ?? tokens.isReported);
+    // Anthropic announces the input in a stream's first event, even if it then refuses the request for overload.
+    const isRefused = this.status > 200 || events?.error != null;
+    // A provider charges for what it has begun, also if the client leaves before the first byte.
+    const hasBegun = !isRefused && (tokens.isReported || (end === 'cancelled' && this.isSent));
+    const hasContent = this.isCommitted && (events?.hasContent ?? true);
+    if (!isFinal && !hasBegun && !hasContent) return null;
+    tokens.complete(this.plan.estimatedInput, isFinal);
+    return tokens;
+  }
+
   send(request: UpstreamRequest): void {
     this.spanId = this.plan.ctx.trace?.passOn(request.headers) ?? '';
     const call = this.plan.ctx.upstreamOf(this.plan.target.provider.upstream).send(request, this);
@@ -118,9 +144,14 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     this.call?.cancel(reason);
   }
 
+  sent(): void {
+    this.isSent = true;
+  }
+
   inform(): void {}
 
   repeated({ endpoint, status, error, wait }: FailedAttempt): void {
+    this.isSent = false;
     this.recordUpstream(status, error, { endpoint, spanId: '' });
     this.startedAt = performance.now() + wait;
   }
@@ -129,6 +160,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     const { api, translates, isStream, hidesUsage } = this.plan;
     const response = { status: head.status, reason: '', headers: head.headers, body };
     this.status = head.status;
+    this.answeredAt = this.plan.clock.now();
     this.recordUpstream(head.status, null);
     this.call = null;
     if (head.headers.has('content-encoding')) decompressResponse(response);
@@ -153,7 +185,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     if (this.isOver) return;
     try {
       if (this.events === null) this.collect(data);
-      else this.forward(this.events.read(data));
+      else this.readEvents(this.events, data);
     } catch (error) {
       this.failWith(error);
     }
@@ -172,7 +204,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
   /** Called if the request fails, and also if the response body breaks off. */
   error(cause: ProxyError): void {
     if (this.isOver) return;
-    if (this.events?.hasEnded === true) return this.end();
+    if (this.events?.hasEnded === true || this.events?.error != null) return this.end();
     if (this.status === 0) this.recordUpstream(0, cause);
     this.close();
     const what = this.status === 0 ? 'did not answer' : 'broke off its answer';
@@ -180,6 +212,15 @@ export class Attempt implements UpstreamCallbacks, BodySink {
       error: new ApiError(cause.status, 'provider_unavailable', `the provider ${what} (${cause.code})`),
       cause,
     });
+  }
+
+  private readEvents(events: EventReader, data: Buffer): void {
+    const { clock } = this.plan;
+    if (!this.isCommitted) events.passesOpening = clock.now() - this.answeredAt >= maxOpeningMs;
+    this.forward(events.read(data));
+    if (events.error === null) return;
+    if (events.hasFinalUsage) throw events.error;
+    this.stopAwaitingUsage ??= clock.timer(lateUsageMs, () => this.failWith(events.error));
   }
 
   private forward(data: Buffer): void {
@@ -191,7 +232,6 @@ export class Attempt implements UpstreamCallbacks, BodySink {
       this.plan.reply.open(this.headers, this.body, this.events !== null);
     }
     if (data.length > 0) this.plan.reply.push(data);
-    if (this.events?.error != null) throw this.events.error;
   }
 
   private collect(data: Buffer): void {
@@ -215,6 +255,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
 
   private endEvents(events: EventReader): void {
     this.forward(events.end());
+    if (events.error !== null) throw events.error;
     if (!events.isFinished) throw new ApiError(502, 'provider_unavailable', 'the provider broke off its answer');
     this.tokens.complete(this.plan.estimatedInput, true);
     this.forward(Buffer.from(this.translation?.end() ?? ''));
@@ -225,6 +266,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
   private endJson(): void {
     const { api, translates, isStream, reply, estimatedInput } = this.plan;
     const bytes = (this.chunks.length === 1 ? this.chunks[0] : undefined) ?? Buffer.concat(this.chunks);
+    this.tokens.readFromBody(bytes, api.format, !this.isCommitted);
     if (this.status >= 400) return this.failWithResponse(bytes);
     const start = bytes.toString('latin1', 0, 64);
     const isError =
@@ -239,7 +281,6 @@ export class Attempt implements UpstreamCallbacks, BodySink {
         `the provider sent status ${this.status} without ${wanted}; check its \`baseURL\``,
       );
     }
-    this.tokens.readFromBody(bytes, api.format, !this.isCommitted);
     this.tokens.complete(estimatedInput, true);
     const body = translates ? Buffer.from(messageText(mappingOf(tryJson(bytes.toString())), this.tokens)) : bytes;
     this.succeed('');
@@ -284,6 +325,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
 
   private close(): void {
     this.isOver = true;
+    this.stopAwaitingUsage?.();
     this.chunks = [];
     this.held.release();
   }

@@ -26,8 +26,10 @@ import { modelList } from '../formats/model-list.ts';
 import { Tokens } from '../formats/tokens.ts';
 import { orderTargets, type Model, type Models, type Target } from '../providers/models.ts';
 import { chatRequest } from '../translation/request.ts';
+import type { Charge } from '../usage/finished-call.ts';
+import type { CostOf } from '../usage/prices.ts';
 import type { UsageRecorder } from '../usage/recorder.ts';
-import { Attempt, type AttemptListener, type Failure } from './attempt.ts';
+import { Attempt, type AttemptEnd, type AttemptListener, type Failure } from './attempt.ts';
 import { jsonHeaders, Reply } from './reply.ts';
 
 export interface Gateway {
@@ -35,6 +37,7 @@ export interface Gateway {
   readonly models: Models;
   readonly consumers: Consumers;
   readonly budgets: Budgets;
+  readonly costOf: CostOf;
   readonly keepAliveMs: number;
   readonly record: UsageRecorder;
 }
@@ -59,6 +62,7 @@ export class ModelCall implements AttemptListener {
   private targets: Target[] = [];
   private attempt: Attempt | null = null;
   private readonly failures: Failure[] = [];
+  private readonly charges: Charge[] = [];
   private reservation: BudgetReservation | null = null;
   private isFinished = false;
 
@@ -73,7 +77,8 @@ export class ModelCall implements AttemptListener {
       this.attempt?.cancel(cause);
       // Clients may leave after the last event, before the provider has ended its response.
       const outcome = this.attempt?.outcome ?? null;
-      this.finish(outcome ?? 'cancelled', outcome !== null);
+      this.charge(outcome === null ? 'cancelled' : 'whole', outcome ?? 'cancelled');
+      this.finish(outcome ?? 'cancelled');
     });
   }
 
@@ -166,7 +171,6 @@ export class ModelCall implements AttemptListener {
         return void scope.timer(50, () => this.guarded(() => this.reserveAndCall(clientRequest, deadline)));
       if (outcome instanceof ApiError) throw outcome;
       this.reservation = outcome;
-      this.targets = outcome?.targets ?? this.targets;
     }
     if (clientRequest.isStream && keepAliveMs > 0) this.reply.keepAlive(scope, keepAliveMs);
     this.tryNext();
@@ -174,6 +178,10 @@ export class ModelCall implements AttemptListener {
 
   private tryNext(): void {
     for (let target = this.targets.shift(); target !== undefined; target = this.targets.shift()) {
+      if (this.reservation?.refusalOf(target, this.requestedModel)) {
+        this.gateway.scope.count('skipped');
+        continue;
+      }
       try {
         return this.call(target);
       } catch (error) {
@@ -204,7 +212,8 @@ export class ModelCall implements AttemptListener {
     const hidesUsage = clientRequest?.lacksUsage === true && quirks.needsUsageRequest;
     const rename = (name: string): string => {
       const further = this.gateway.models.targetAt(provider, name);
-      this.gateway.budgets.requirePrice(this.consumer, further, name);
+      const refusal = this.reservation?.refusalOf(further, name);
+      if (refusal) throw refusal;
       return further.model ?? name;
     };
     const body =
@@ -220,6 +229,7 @@ export class ModelCall implements AttemptListener {
     this.attempt = new Attempt(
       {
         ctx,
+        clock: this.gateway.scope,
         reply,
         target,
         api,
@@ -244,12 +254,14 @@ export class ModelCall implements AttemptListener {
   }
 
   succeeded(error: string): void {
-    this.finish(error, true);
+    this.charge('whole', error);
+    this.finish(error);
   }
 
   failed(failure: Failure): void {
     const { attempt, clientRequest } = this;
-    const { status, fault } = failure.error;
+    const { status, fault, code } = failure.error;
+    this.charge('failed', code);
     if (status === 429 && fault === 'target' && attempt !== null && this.usesTokens && this.shouldCoolDown(attempt)) {
       this.gateway.models.startCooldown(attempt.plan.target, this.requestedModel, attempt.headers);
       this.gateway.scope.count('rested');
@@ -310,32 +322,30 @@ export class ModelCall implements AttemptListener {
     }
   }
 
-  /**
-   * Settles the budget and records the usage. `error` is a code, or `` for success. `isWhole` says that the answer is
-   * complete.
-   */
-  private finish(error: string, isWhole = false): void {
+  /** Notes what the provider bills for the current attempt, which has just ended. */
+  private charge(end: AttemptEnd, error: string): void {
+    const { attempt } = this;
+    if (attempt === null || this.isFinished || !this.usesTokens) return;
+    const tokens = attempt.billedTokens(end);
+    if (tokens === null || tokens.input + tokens.output === 0) return;
+    const { target } = attempt.plan;
+    this.charges.push({ target, tokens, cost: this.gateway.costOf(target, this.requestedModel, tokens), error });
+  }
+
+  /** Settles the budget and records the usage. `error` is a code, or `` for success. */
+  private finish(error: string): void {
     if (this.isFinished) return;
     this.isFinished = true;
     this.held.release();
-    const { attempt } = this;
-    // A provider charges for what it has begun, also if the client leaves before the first byte.
-    const isCharged =
-      attempt !== null &&
-      this.usesTokens &&
-      (isWhole || attempt.isCommitted || (error === 'cancelled' && attempt.status <= 200));
-    const tokens = isCharged ? attempt.tokens : new Tokens();
-    if (isCharged) tokens.complete(this.estimatedInput, isWhole);
-    this.reservation?.settle(tokens, attempt?.plan.target);
-    const { ctx, api, model, consumer, requestedModel } = this;
+    const { ctx, api, model, consumer, attempt, charges } = this;
+    this.reservation?.settle(charges);
     this.gateway.record({
       ctx,
       api,
       model,
       consumer: consumer?.content.name ?? '',
-      requestedModel,
       attempt,
-      tokens,
+      charges,
       error,
     });
   }

@@ -38,8 +38,12 @@ export class EventReader {
   hasEnded = false;
   /** A `response.failed` event came after content, and was passed on unchanged. */
   hasFailed = false;
-  /** The error that ended the stream. Later events are ignored. */
+  /** The error that ended the stream. Of later events, only the usage is read. */
   error: ApiError | null = null;
+  /** The provider has reported usage at the end of the answer or with its error, so nothing needs an estimate. */
+  hasFinalUsage = false;
+  /** The caller sets this to let the events without content pass, starting with the next one. */
+  passesOpening = false;
   private readonly options: ReaderOptions;
   /** The start of an event whose end has not arrived yet. */
   private pending = '';
@@ -47,11 +51,16 @@ export class EventReader {
   private tail = '';
   /** The events that are held back until content follows; null from then on. */
   private opening: string | null = '';
+  private hasPassedEvents = false;
   private lastEvent = '';
   private response: Mapping = {};
 
   constructor(options: ReaderOptions) {
     this.options = options;
+  }
+
+  get hasContent(): boolean {
+    return this.opening === null;
   }
 
   /** Returns what the client gets for these bytes. */
@@ -61,15 +70,17 @@ export class EventReader {
     let from = this.tail.length;
     let out = '';
     boundary.lastIndex = 0;
-    while (this.error === null && boundary.test(text)) {
+    while (boundary.test(text)) {
       out += this.event(this.pending + text.slice(from, boundary.lastIndex));
       this.pending = '';
       from = boundary.lastIndex;
     }
     this.pending += text.slice(from);
     this.tail = text.slice(text.length - Math.min(2, this.pending.length));
-    if (this.pending.length > maxEventBytes)
-      this.error = new ApiError(502, 'response_too_large', 'an event of the provider is too large');
+    if (this.pending.length > maxEventBytes) {
+      this.pending = this.tail = '';
+      this.error ??= new ApiError(502, 'response_too_large', 'an event of the provider is too large');
+    }
     if (this.options.translate !== undefined) return Buffer.from(out);
     return out === fresh ? data : Buffer.from(out, 'latin1');
   }
@@ -84,7 +95,7 @@ export class EventReader {
   finalErrorEvents(api: Api, error: ApiError): string {
     // Codex only acts on the code of an error if it comes in a stream.
     const repeatsOpening = api.name === 'responses' && error === this.error && this.opening !== '';
-    if (this.opening !== null && !repeatsOpening) return '';
+    if (!this.hasPassedEvents && !repeatsOpening) return '';
     const last = memberOf(tryJson(dataOf(this.lastEvent)), 'sequence_number');
     const position = { next: typeof last === 'number' ? last + 1 : 0, response: this.response };
     return Buffer.from(this.opening ?? '', 'latin1').toString() + errorEvents(api, error, position);
@@ -94,6 +105,10 @@ export class EventReader {
     const { tokens, hidesUsage, translate } = this.options;
     // Comments are no content, and the gateway sends its own.
     if (!event.startsWith('data:') && !/(?:\n|^\xef\xbb\xbf)data:/.test(event)) return '';
+    if (this.error !== null) {
+      if (this.takeUsage(mappingOf(tryJson(dataOf(event))), undefined)) this.hasFinalUsage = true;
+      return '';
+    }
     tokens.estimatedOutput += estimate(event);
     if (this.opening === null && translate === undefined && !needsParsing.test(event)) return (this.lastEvent = event);
     const text = dataOf(event);
@@ -101,11 +116,13 @@ export class EventReader {
     const choices = listOf(data['choices']);
     const hasUsage = this.takeUsage(data, choices[0]);
     this.error = this.errorIn(data, text);
+    this.hasFinalUsage ||= hasUsage && this.error !== null;
     if (this.error !== null) return '';
     this.lastEvent = event;
     this.hasFailed ||= data['type'] === 'response.failed';
     this.hasEnded ||= text === '[DONE]' || lastEvents.includes(data['type']);
     this.isFinished ||= this.hasEnded || choices.some((one) => Boolean(memberOf(one, 'finish_reason')));
+    this.hasFinalUsage ||= hasUsage && (this.isFinished || data['type'] === 'message_delta');
     return this.afterOpening(data, translate?.(data) ?? (hidesUsage && hasUsage && choices.length === 0 ? '' : event));
   }
 
@@ -133,8 +150,14 @@ export class EventReader {
       this.response = { id, model, created_at };
     }
     const all = this.opening + out;
-    this.opening = isOpeningEvent(data) && all.length <= maxOpeningBytes ? all : null;
-    return this.opening === null ? all : '';
+    const isOpening = isOpeningEvent(data) && all.length <= maxOpeningBytes;
+    if (isOpening && !this.passesOpening) {
+      this.opening = all;
+      return '';
+    }
+    this.opening = isOpening ? '' : null;
+    this.hasPassedEvents = true;
+    return all;
   }
 }
 

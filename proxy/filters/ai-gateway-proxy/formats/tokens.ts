@@ -4,6 +4,8 @@ import { isMapping, type Mapping, mappingOf, mappingsIn, memberOf, textOf } from
 import type { Format } from '../providers/presets.ts';
 import { membersOf, valueAt, valueEnd } from './json-members.ts';
 
+export const tokenKinds = ['input', 'output', 'cacheRead', 'cacheWrite'] as const;
+
 export class Tokens {
   /** Includes `cacheRead` and `cacheWrite`, as OpenAI counts. */
   input = 0;
@@ -16,10 +18,16 @@ export class Tokens {
   estimatedOutput = 0;
   /** The shares of the totals that the provider attributes to a model by name, such as an advisor. */
   byModel: readonly { readonly model: string; readonly tokens: Tokens }[] = [];
-  private isReported = false;
+  /** The provider has reported usage, which may be incomplete. */
+  isReported = false;
 
   get uncached(): number {
     return Math.max(0, this.input - this.cacheRead - this.cacheWrite);
+  }
+
+  add(other: Tokens): void {
+    for (const kind of tokenKinds) this[kind] += other[kind];
+    this.isEstimated ||= other.isEstimated;
   }
 
   /** Streams report running totals, so later numbers replace earlier ones. */

@@ -1,8 +1,18 @@
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
 import type { Attempt } from '../calls/attempt.ts';
 import type { Api } from '../formats/apis.ts';
-import type { Tokens } from '../formats/tokens.ts';
-import type { Model } from '../providers/models.ts';
+import { Tokens } from '../formats/tokens.ts';
+import type { Model, Target } from '../providers/models.ts';
+
+/** What a provider bills for one attempt. */
+export interface Charge {
+  readonly target: Target;
+  readonly tokens: Tokens;
+  /** US dollars; null if the price is unknown. */
+  readonly cost: number | null;
+  /** The code with which the attempt failed; `` for success. */
+  readonly error: string;
+}
 
 export interface FinishedCall {
   readonly ctx: RequestContext;
@@ -10,11 +20,9 @@ export interface FinishedCall {
   /** The consumer's name; `` if the caller was not identified. */
   readonly consumer: string;
   readonly model: Model | undefined;
-  /** As the client sent it. Only for looking up a price. */
-  readonly requestedModel: string;
   /** The last attempt; null if no provider was called. */
   readonly attempt: Attempt | null;
-  readonly tokens: Tokens;
+  readonly charges: readonly Charge[];
   /** One of our own codes; `` for success. */
   readonly error: string;
 }
@@ -27,6 +35,17 @@ export interface CallMeasurements {
   readonly durationMs: number;
   /** The time to the first token; null unless the answer was streamed. */
   readonly firstTokenMs: number | null;
-  /** US dollars; null without tokens or a price. */
-  readonly cost: number | null;
+}
+
+/** `cost` is null if no charge has a price. `unpriced` is the number of tokens that `cost` leaves out. */
+export function sumCharges(charges: readonly Charge[]): { tokens: Tokens; cost: number | null; unpriced: number } {
+  const tokens = new Tokens();
+  let cost: number | null = null;
+  let unpriced = 0;
+  for (const charge of charges) {
+    tokens.add(charge.tokens);
+    if (charge.cost === null) unpriced += charge.tokens.input + charge.tokens.output;
+    else cost = (cost ?? 0) + charge.cost;
+  }
+  return { tokens, cost, unpriced };
 }

@@ -1,7 +1,7 @@
 // A call as the access log and its span show it. Names that begin with `gen_ai` follow OpenTelemetry's conventions.
 
 import type { Operation } from '#proxy/pipeline/request-trace.ts';
-import type { FinishedCall, CallMeasurements } from './finished-call.ts';
+import { type CallMeasurements, type FinishedCall, sumCharges } from './finished-call.ts';
 
 type Names = Readonly<Record<string, string>>;
 
@@ -27,10 +27,11 @@ export function operationOf(call: FinishedCall, measurements: CallMeasurements):
 
 function attributesOf(
   name: string,
-  { attempt, consumer, model, tokens, error }: FinishedCall,
+  { attempt, consumer, model, charges, error }: FinishedCall,
   measurements: CallMeasurements,
 ) {
-  const { controller, target, cost, firstTokenMs } = measurements;
+  const { controller, target, firstTokenMs } = measurements;
+  const { tokens, cost, unpriced } = sumCharges(charges);
   const provider = attempt?.plan.target.provider.spec;
   const all: Record<string, string | number> = { 'gen_ai.operation.name': name, 'easegress.ai.controller': controller };
   if (consumer !== '') all['easegress.ai.consumer'] = consumer;
@@ -47,6 +48,8 @@ function attributesOf(
   if (firstTokenMs !== null) all['gen_ai.response.time_to_first_chunk'] = Math.round(firstTokenMs * 1000) / 1e6;
   if (tokens.isEstimated) all['easegress.ai.usage'] = 'estimated';
   if (cost !== null) all['easegress.ai.cost_usd'] = Math.round(cost * 1e10) / 1e10;
+  // Without any price, the absent cost says so. A partial cost needs a mark.
+  if (cost !== null && unpriced > 0) all['easegress.ai.unpriced_tokens'] = unpriced;
   if (error !== '') all['easegress.ai.error'] = error;
   return all;
 }

@@ -4,7 +4,7 @@ import type { ModelPrice } from '@pydantic/genai-prices';
 import { LRUCache } from 'lru-cache';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { ProviderSpec } from '../fields.ts';
-import { Tokens } from '../formats/tokens.ts';
+import { tokenKinds, Tokens } from '../formats/tokens.ts';
 import { matches, type Target } from '../providers/models.ts';
 import { baseUrlOf } from '../providers/presets.ts';
 import type { AiGatewaySpec } from '../schema.ts';
@@ -53,7 +53,7 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
         model === (target.model ?? requestedModel) ? null : atOnePrice(targetOf(target, model), model, share);
       if (cost === null) continue;
       otherModelsCost += cost;
-      for (const kind of ['input', 'output', 'cacheRead', 'cacheWrite'] as const) rest[kind] -= share[kind];
+      for (const kind of tokenKinds) rest[kind] -= share[kind];
     }
     const own = atOnePrice(target, requestedModel, rest);
     return own === null ? null : own + otherModelsCost;

@@ -24,7 +24,7 @@ export function shareBudgets(
   waitBeforeReady(runtime, log, {
     reason: 'waiting for the totals of quotas and budgets',
     maxMs: maxWaitMs,
-    isLacking: () => totals.some(({ table }) => table.isWanted && !table.hasTotals),
+    isLacking: () => totals.some(({ table }) => table.needsTotals && !table.hasTotals),
   });
   const checks = totals.map(({ topic, table, exchange }) => {
     fleet.reports(topic, () => (table.isWanted ? exchange.report() : null));

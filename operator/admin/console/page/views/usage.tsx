@@ -13,11 +13,11 @@ const columns: readonly Column<UsageRow>[] = [
   { title: 'Consumer', cell: Name },
   { title: 'Plan', phone: 'hidden', cell: ({ plan }) => plan || '–' },
   { title: 'Measure', phone: 'below', cell: ({ measure }) => (measure === 'usd' ? 'cost' : measure) },
-  { title: 'Today', shape: 'number', cell: (row) => formatAmount(row, row.today) },
+  { title: 'Today', shape: 'number', cell: (row) => formatAmount(row, row.today, row.unpricedTokensToday) },
   { title: 'Left today', shape: 'number', cell: (row) => remainder(row, row.leftToday) },
-  { title: 'This month', shape: 'number', cell: (row) => formatAmount(row, row.thisMonth) },
+  { title: 'This month', shape: 'number', cell: (row) => formatAmount(row, row.thisMonth, row.unpricedTokensThisMonth) },
   { title: 'Left this month', shape: 'number', cell: (row) => remainder(row, row.leftThisMonth) },
-  { title: 'Last month', shape: 'number', cell: (row) => formatAmount(row, row.lastMonth) },
+  { title: 'Last month', shape: 'number', cell: (row) => formatAmount(row, row.lastMonth, row.unpricedTokensLastMonth) },
 ];
 
 export function UsageView() {
@@ -66,7 +66,8 @@ function Name({ namespace, consumer, controller }: UsageRow) {
   return <a href={objectLink(object)}>{[namespace, controller, consumer].filter(Boolean).join('/')}</a>;
 }
 
-function formatAmount({ measure }: UsageRow, value: number): string {
+function formatAmount({ measure }: UsageRow, value: number, unpricedTokens = 0): string {
+  if (unpricedTokens > 0) return `${dollars.format(value)} + ${unpricedTokens.toLocaleString('en')} unpriced tokens`;
   return measure === 'usd' ? dollars.format(value) : value.toLocaleString('en');
 }
 
