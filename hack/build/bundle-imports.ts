@@ -71,9 +71,11 @@ export const copiedBundler: Plugin = {
   },
 };
 
-/** Large libraries that many processes never call, each with the export that we use. Their callers cannot await an import. */
+/** Large libraries that many processes never call, each with the exports that we use. Their callers cannot await an import. */
 const lazyExports: Readonly<Record<string, string>> = {
   '@babel/parser': 'export const parse = (...args) => load().parse(...args);',
+  '@pydantic/genai-prices':
+    'export const calcPrice = (...args) => load().calcPrice(...args), findProvider = (...args) => load().findProvider(...args);',
   re2js: 'export const RE2JS = /* @__PURE__ */ new Proxy({}, { get: (_, key) => load().RE2JS[key] });',
 };
 

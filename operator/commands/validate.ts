@@ -12,6 +12,7 @@ import { whyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { easegressNotes, fromEasegress } from './from-easegress.ts';
+import { consumerWarnings } from './input/consumer-warnings.ts';
 import { loginWarnings } from './input/login-warnings.ts';
 import { folderGatewayNotes } from './input/folder-gateways.ts';
 import { readInput } from './input/read-input.ts';
@@ -25,7 +26,8 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   const input = withAssumedObjects(assumingChart(await readInput(asked, terminal)));
   const { skipped = [] } = input;
   const checked = checkRepository(input, terminal.now);
-  const found = [...checked.findings, ...placed(loginWarnings(checked.units), input), ...variantErrors(input)];
+  const ofRoutes = [...loginWarnings(checked.units), ...consumerWarnings(checked.units, checked.findings)];
+  const found = [...checked.findings, ...placed(ofRoutes, input), ...variantErrors(input)];
   const { findings, assumed } = withoutAssumed(found, input);
   const errors = findings.filter(({ severity }) => severity === 'error').length;
   const warnings = findings.filter(({ severity }) => severity === 'warning').length;

@@ -62,10 +62,12 @@ export {
 export { upstreamAccess } from '#proxy/toolkit/pools/pool-access.ts';
 export { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
 export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/schema.ts';
+export { priceListSelector } from './ai-gateway-proxy/providers/presets.ts';
 export { aiControllerFields } from './ai-gateway-proxy/fields.ts';
 export { aiGatewayProxySchema, openApiValidatorSchema };
 export { rateLimiterAccess } from './rate-limiter/access.ts';
-export { consumerAccess, modelAccessFields, planAccess } from '#proxy/toolkit/consumers/schema.ts';
+export { consumerAccess, type ConsumerSelector, modelAccessFields, planAccess } from '#proxy/toolkit/consumers/schema.ts';
+export { isSelected, matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 export { wafRuleFields } from './waf/fields.ts';
 export { canRefuse, readCustomRules } from './waf/rules/seclang.ts';
 export { ruleFindings } from './waf/schema.ts';

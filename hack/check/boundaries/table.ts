@@ -81,7 +81,7 @@ export const packages: Readonly<Record<string, readonly string[]>> = {
   '@opentelemetry/sdk-node': ['operator/telemetry/sdk.ts'],
   '@opentelemetry/sdk-trace': ['proxy/telemetry'],
   '@platformatic/kafka': ['proxy/toolkit/kafka'],
-  '@pydantic/genai-prices': ['proxy/filters/ai-gateway-proxy/usage'],
+  '@pydantic/genai-prices': ['operator/features/ai-gateway/compile', 'proxy/filters/ai-gateway-proxy/usage'],
   bcryptjs: ['proxy/toolkit/credentials/passwords'],
   croner: ['operator/features/functions/resources/cron-schedule.ts'],
   easegress: ['config/samples', 'operator/commands/new'],

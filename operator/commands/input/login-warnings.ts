@@ -116,7 +116,7 @@ function filtersOf(
   });
 }
 
-function routesOf(units: Units): Route[] {
+export function routesOf(units: Units): Route[] {
   return [...units.values()].flatMap(({ unit: owner }) => {
     if (owner.kind !== 'owner') return [];
     return owner.content.rules.flatMap((name) => {

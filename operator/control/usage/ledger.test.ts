@@ -13,6 +13,7 @@ import { BudgetExchange } from '#proxy/limits/usage/budget-exchange.ts';
 import { budgetKey, BudgetTable, type Settle } from '#proxy/limits/usage/budget-table.ts';
 import { fc } from '#test/support/property.ts';
 import { Ledger } from './ledger.ts';
+import { readUsage } from './read-usage.ts';
 import { storedExchange } from '#proxy/limits/usage/stored-format.ts';
 
 const shop = budgetIdOf('default/models', 'shop');
@@ -41,8 +42,10 @@ class Fleet {
   clockError = 0;
   readonly wallClock = () => this.time + this.clockError;
   readonly removed = new Set<string>();
+  /** The name of each consumer of a controller. */
+  name = '';
   readonly consumerOf = (id: string) =>
-    this.removed.has(id) ? undefined : this.topic === 'usage' ? `${'n'.repeat(63)}/${'c'.repeat(63)}` : '';
+    this.removed.has(id) ? undefined : this.topic === 'usage' ? `${'n'.repeat(63)}/${'c'.repeat(63)}` : this.name;
   readonly expendable = new Set<string>();
   readonly isExpendable = (id: string) => this.expendable.has(id);
   readonly stored: string[] = [];
@@ -346,4 +349,50 @@ it('resets the totals that a proxy has stored if the ledger was deleted', () => 
   fleet.stored.length = 0;
   expect(fleet.crash().restart(stored).a.spend(1, daily)).toMatch(/^day/);
   expect(fleet.rounds().a.spend(1, daily)).toBe('ok');
+});
+
+it('reads all that release 0.8.0 has stored, and only adds the names of the consumers', () => {
+  // Written by that release, 20 seconds before the time of the fleet.
+  const text = '{"version":1,"accounts":{"206d43bbdf38ce2f99895306":[1835395090000,900,900,0],"c592f56f91f7f02a9ca4e1bb":[1835395090000,900000,900000,0]},"counted":{"a":2},"details":[[70,""],[70000,""]]}';
+  const fleet = new Fleet();
+  fleet.stored.push(text);
+  fleet.name = 'default/models/shop';
+  const who = { namespace: 'default', controller: 'models', consumer: 'shop', plan: '' };
+  expect(readUsage(fleet.crash().ledger, who, 'usd', undefined)).toMatchObject({
+    thisMonth: 0.9,
+    lastMonth: 0.07,
+    date: '2028-02-28',
+    month: '2028-02',
+    previousMonth: '2028-01',
+  });
+  expect(fleet.save().stored).toEqual([text.replaceAll('""', '"default/models/shop"')]);
+});
+
+it('gives a budget the room of consumers without one, in a full table and in a full ledger', () => {
+  const fleet = new Fleet().rounds();
+  fleet.name = 'n'.repeat(381);
+  for (let n = 0; n < 1.1 * ledgers.tokens.rows; n++) fleet.expendable.add(budgetIdOf('default/models', `team-${n}`));
+  expect(Array.from(fleet.expendable, (id) => fleet.a.spend(1, {}, id)).at(-1)).toBe('full');
+  expect(fleet.a.spend(100, daily)).toBe('ok');
+  const late = budgetIdOf('default/models', 'late');
+  expect(fleet.rounds(12).b.spend(100, daily, late)).toBe('ok');
+  const { ledger, stored } = fleet.rounds(25).save().crash();
+  expect([ledger.budgets.size, ledger.useOf(shop).use[1], ledger.useOf(late).use[1]]).toEqual([5000, 100, 100]);
+  expect(stored[0]?.length).toBeLessThan(2 ** 20);
+});
+
+it.each([
+  ['keeps', 'no budgets', 4500],
+  ['drops', 'budgets', 0],
+])("%s last month's totals in a nearly full ledger of consumers with %s", (_, kind, kept) => {
+  const fleet = new Fleet().rounds();
+  fleet.name = 'default/models/team';
+  for (let n = 0; n < 4500; n++) {
+    const id = budgetIdOf('default/models', `team-${n}`);
+    if (kind === 'no budgets') fleet.expendable.add(id);
+    fleet.a.spend(1, {}, id);
+  }
+  fleet.rounds(10, [fleet.a]).time += 2 * dayMs;
+  fleet.ledger.makeRoom();
+  expect(fleet.ledger.budgets.size).toBe(kept);
 });

@@ -294,7 +294,8 @@ export class Ledger {
   }
 
   private findExpendable(): string | undefined {
-    return this.budgets.keys().find((id) => this.deps.isExpendable(id));
+    for (const id of this.budgets.keys()) if (this.deps.isExpendable(id)) return id;
+    return undefined;
   }
 
   private evict(id: string): Page | undefined {

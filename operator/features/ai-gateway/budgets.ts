@@ -48,8 +48,8 @@ export function startBudgets(context: StartContext): Running {
     async usage() {
       const ledger = await service.read();
       // The ledger also knows the consumers that were removed.
-      const stored = ledger.budgets.values().map(({ consumer }) => consumer);
-      return [...new Set([...budgets.keys().map(consumerOf), ...stored])].flatMap((key = '') => {
+      const stored = Array.from(ledger.budgets.values(), ({ consumer }) => consumer);
+      return [...new Set([...Array.from(budgets.keys(), consumerOf), ...stored])].flatMap((key = '') => {
         const [namespace = '', controller = '', consumer = ''] = key.split('/');
         return (['tokens', 'usd'] as const).flatMap((measure) => {
           const limits = budgets.get(budgetIdOf(`${namespace}/${controller}`, consumer, measure))?.limits;

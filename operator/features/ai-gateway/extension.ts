@@ -6,10 +6,12 @@ import { filterExpansions } from '#operator/compile/hooks.ts';
 import type { Extension } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import { configMapsIn } from '#operator/resources/references.ts';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import { controllerCell, controllers, expansion } from './compile/controllers.ts';
+import { budgetedConsumers } from './compile/price-warnings.ts';
 import { controllerKind, type ControllerSpec, readController } from './resources/controller.ts';
 
 const fields = {
@@ -60,8 +62,11 @@ export const aiGateway: Extension = {
   options: (settings) => ({ aiGateway: settings.aiGateway }),
   compile: {
     outputs: { AIGatewayController: controllerCell },
-    claims({ kind: objectKind, namespace, name, createdAt }, { add }) {
-      if (objectKind === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
+    claims(object, { add }) {
+      const { namespace, name, createdAt } = object;
+      if (object.kind === 'Consumer' && object.spec.budget !== undefined)
+ add(budgetedConsumers, { key: namespace, member: name, value: keyOf(object) });
+      if (object.kind === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
     },
     provides: [provide(filterExpansions, expansion)],
   },

@@ -7,8 +7,8 @@ import { Consumer, ConsumerDirectory } from '#proxy/pipeline/consumer-directory.
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { accessRefusal, consumerWithIdentity, consumerWithKey } from '#proxy/toolkit/consumers/identify.ts';
 import type { ConsumerRefusal } from '#proxy/toolkit/consumers/refusals.ts';
+import { matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 import { ApiError } from './formats/apis.ts';
-import { matches } from './providers/models.ts';
 import type { AiGatewaySpec } from './schema.ts';
 
 const invalidKey = new ApiError(
@@ -78,5 +78,5 @@ export function toApiError({ status, code, message, retryAfterMs }: ConsumerRefu
 }
 
 export function mayUse(consumer: Consumer | null, model: string): boolean {
-  return consumer?.content.models?.some((pattern) => matches(pattern, model)) ?? true;
+  return consumer?.content.models?.some((pattern) => matchesModel(pattern, model)) ?? true;
 }

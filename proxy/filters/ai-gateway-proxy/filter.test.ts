@@ -43,6 +43,17 @@ it.each(['\n', '\r\n'])('reads the same events however the stream is chunked, wi
   }
 });
 
+it('lets events without content pass when asked to, and then reports an error in the stream', () => {
+  const reader = new EventReader({ format: 'openai', tokens: new Tokens(), hidesUsage: false, redact: (text) => text });
+  const alive = event({ type: 'keepalive' });
+  const passed = (text: string) => reader.read(Buffer.from(text)).toString();
+  expect(passed(alive)).toBe('');
+  reader.passesOpening = true;
+  expect([': comment\n\n', alive, alive, event({ error: 'busy' })].map(passed)).toEqual(['', alive + alive, alive, '']);
+  expect(reader.error && reader.finalErrorEvents(chatApi, reader.error)).toMatch(/^data: .*busy/);
+  expect(reader.hasContent).toBe(false);
+});
+
 const started = {
   type: 'message_start',
   message: { usage: { input_tokens: 3, cache_creation_input_tokens: 12_304, output_tokens: 1 } },

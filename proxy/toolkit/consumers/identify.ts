@@ -6,6 +6,7 @@ import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { claimsOfVerified, claimValues } from '../credentials/jwt/claims.ts';
 import { type ConsumerRefusal, refusals } from './refusals.ts';
 import type { ConsumerSelector } from './schema.ts';
+import { isSelected } from './selection.ts';
 
 /** `key` has one character for each byte, like a header. Undefined if nobody has it. */
 export function consumerWithKey(directory: ConsumerDirectory, key: string): Consumer | ConsumerRefusal | undefined {
@@ -34,8 +35,5 @@ export function consumerWithIdentity(
 /** The refusal for a consumer that is disabled or not selected. Null if the consumer may pass. */
 export function accessRefusal({ content }: Consumer, selector: ConsumerSelector): ConsumerRefusal | null {
   if (content.disabled === true) return refusals.disabled;
-  if (selector === undefined) return null;
-  const { plans, matchLabels = {} } = selector;
-  const hasLabels = Object.entries(matchLabels).every(([name, value]) => content.labels?.[name] === value);
-  return hasLabels && (plans?.includes(content.plan ?? '') ?? true) ? null : refusals.notSelected;
+  return isSelected(content, selector) ? null : refusals.notSelected;
 }

@@ -69,7 +69,7 @@ describe('the image', () => {
       /^\/etc\/(passwd|group|nsswitch\.conf|os-release|debian_version)$/,
       /^\/(usr\/share\/(doc|common-licenses)|var\/lib\/dpkg\/status\.d)\//,
       /^\/usr\/lib\/easegress\/chunks\/coraza\.wasm\.br$/,
-      /^\/usr\/lib\/easegress\/chunks\/lazy\/(re2js|@babel\/parser)\.cjs$/,
+      /^\/usr\/lib\/easegress\/chunks\/lazy\/(re2js|@babel\/parser|@pydantic\/genai-prices)\.cjs$/,
     ];
     expect(paths.filter((path) => !expected.some((pattern) => pattern.test(path)))).toEqual([]);
     const described = ['/usr/share/doc/node/LICENSE', '/usr/share/doc/libc6/copyright', '/var/lib/dpkg/status.d/libc6'];

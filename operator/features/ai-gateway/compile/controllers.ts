@@ -21,6 +21,7 @@ import { aiGatewayProxySchema } from '#proxy/filters/schemas.ts';
 import { withOtherEffect } from '#operator/resources/validation/finding.ts';
 import { about } from '#operator/compile/tenancy/references.ts';
 import { isInvalid, providerFault } from '../resources/controller.ts';
+import { unpricedDefault, unpricedTargets } from './price-warnings.ts';
 
 const kind = 'AIGatewayController';
 
@@ -62,7 +63,7 @@ export const controllerCell: CellKind<Output> = {
     const shared = findDuplicateKeys(spec.consumers ?? [], values ?? {}, source.origin);
     return {
       units: [],
-      diagnostics: [...parsed.diagnostics, ...missing.map(rewordMissingKey), ...pools.diagnostics, ...shared],
+      diagnostics: [...parsed.diagnostics, ...missing.map(rewordMissingKey), ...pools.diagnostics, ...shared, ...unpricedTargets(read, parsed.object, source.origin)],
       facts,
     };
   },
@@ -138,7 +139,8 @@ export const expansion: FilterExpansion = {
       ...(consumerSelector && { consumerSelector, keysOnly: !isOwn }),
       ...(mtls && { mtls }),
     };
-    return { spec, source, policies: resilience };
+    const findings = own['providerName'] === undefined ? [] : unpricedDefault(read, object, textOf(own['providerName']), place);
+    return { spec, source, policies: resilience, findings };
   },
 };
 

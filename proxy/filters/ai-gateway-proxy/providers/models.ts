@@ -3,6 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 import type { ModelSpec, TargetSpec } from '../fields.ts';
 import { ApiError } from '../formats/apis.ts';
 import type { AiGatewaySpec } from '../schema.ts';
@@ -21,10 +22,6 @@ export interface Model {
 
 const defaultCooldownMs = 5000;
 const maxCooldownMs = 600_000;
-
-export function matches(pattern: string, name: string): boolean {
-  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern;
-}
 
 export class Models {
   /** The models whose name has no wildcard, by name. */
@@ -56,7 +53,7 @@ export class Models {
   }
 
   find(name: string): Model | undefined {
-    return this.listed.get(name) ?? this.patterns.find((model) => matches(model.name, name));
+    return this.listed.get(name) ?? this.patterns.find((model) => matchesModel(model.name, name));
   }
 
   /** The target of a model at `provider`, for a request that names several models. Throws ApiError. */

@@ -21,6 +21,7 @@ export const providerTypes = Object.keys(presets) as ProviderType[];
 interface ProviderSettings {
   readonly providerType: ProviderType;
   readonly baseURL?: string | undefined;
+  readonly service?: object | undefined;
   readonly endpoint?: string | undefined;
   readonly deploymentID?: string | undefined;
   readonly apiVersion?: string | undefined;
@@ -69,4 +70,13 @@ export function providerHeaders(
     ...(key !== '' && (keyName === null ? { Authorization: `Bearer ${key}` } : { [keyName]: key })),
     ...headers,
   });
+}
+
+/** Selects the provider in the list of prices. Any server can have the type `openai`, so only its URL shows whose prices apply. */
+export function priceListSelector(spec: ProviderSettings): { providerId: string } | { providerApiUrl: string } | null {
+  const { providerType: type, service } = spec;
+  if (service !== undefined || type === 'ollama') return null;
+  if (type !== 'openai') return { providerId: type === 'bedrock' ? 'aws' : type === 'gemini' ? 'google' : type };
+  const { protocol, href } = baseUrlOf(spec);
+  return protocol === 'https:' ? { providerApiUrl: href } : null;
 }

@@ -48,8 +48,8 @@ const exceptions: readonly (readonly [{ type?: string; host?: RegExp; model?: Re
     { type: 'mistral', model: /(?:mi|mini|magi|dev|code)stral|[mp]ixtral/i },
     { takesUserAfterTool: false, needsShortCallIds: true, lateSystemRole: 'user' },
   ],
-  // GPT-5.4 and all later versions. `gpt-35` is Azure's name for GPT-3.5, and in `gpt-7b` the number is a size.
-  [{ model: /^gpt-(?:5\.(?:[4-9]|\d\d)|(?!35)(?:[6-9]|\d\d)(?![\db]))/i }, { effortWithTools: 'none' }],
+  // GPT-5.4 and all later versions. At Azure, `gpt-35` and `gpt-41` mean 3.5 and 4.1. In `gpt-7b` the number is a size.
+  [{ model: /^gpt-(?:5\.(?:[4-9]|\d\d)|(?:[6-9]|[12]\d)(?![\db]))/i }, { effortWithTools: 'none' }],
 ];
 
 export function quirksOf(type: string, host: string, model = ''): Quirks {

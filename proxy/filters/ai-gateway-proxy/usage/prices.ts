@@ -3,10 +3,10 @@
 import type { ModelPrice } from '@pydantic/genai-prices';
 import { LRUCache } from 'lru-cache';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import type { ProviderSpec } from '../fields.ts';
+import { matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 import { tokenKinds, Tokens } from '../formats/tokens.ts';
-import { matches, type Target } from '../providers/models.ts';
-import { baseUrlOf } from '../providers/presets.ts';
+import type { Target } from '../providers/models.ts';
+import { priceListSelector } from '../providers/presets.ts';
 import type { AiGatewaySpec } from '../schema.ts';
 
 /** US dollars; null if the price is unknown. */
@@ -39,7 +39,7 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
   /** A target for another model of the same provider, with the `price` that the controller states for that model. */
   const targetOf = ({ provider }: Target, model: string): Target => {
     const configured = models.flatMap(({ name, targets: first, fallback }) =>
-      [...first, ...fallback].filter((one) => one.provider === provider.spec.name && matches(one.model ?? name, model)),
+      [...first, ...fallback].filter((one) => one.provider === provider.spec.name && matchesModel(one.model ?? name, model)),
     );
     return { provider, model, price: configured.find(({ price }) => price !== undefined)?.price };
   };
@@ -58,15 +58,6 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
     const own = atOnePrice(target, requestedModel, rest);
     return own === null ? null : own + otherModelsCost;
   };
-}
-
-/** Any server can have the type `openai`, so only its URL shows whose prices apply. */
-function priceListSelector(spec: ProviderSpec): { providerId: string } | { providerApiUrl: string } | null {
-  const { providerType: type, service } = spec;
-  if (service !== undefined || type === 'ollama') return null;
-  if (type !== 'openai') return { providerId: type === 'bedrock' ? 'aws' : type === 'gemini' ? 'google' : type };
-  const { protocol, href } = baseUrlOf(spec);
-  return protocol === 'https:' ? { providerApiUrl: href } : null;
 }
 
 function costOf({ input, output, cacheRead = input, cacheWrite = input }: Rates, tokens: Tokens): number | null {
