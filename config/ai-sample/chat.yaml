@@ -7,7 +7,7 @@ providers:
   - { name: hosted, providerType: openai, apiKey: { valueFrom: { file: openai.key } } }
 models:
   - name: chat
-    targets: [{ provider: local, model: llama3.2 }]
+    targets: [{ provider: local, model: llama3.2, price: { input: 0, output: 0 } }]
     fallback: [{ provider: hosted, model: gpt-5-mini }]
 ---
 { kind: Pipeline, name: ai, filters: [{ name: ai, kind: AIGatewayProxy }] }
