@@ -25,11 +25,16 @@ function easegress(...argv: string[]): Promise<Outcome> {
 it.each([
   ['re2js', 'HTTPServer', { port: 8080, rules: [{ hostRegexp: 'a(', paths: [] }] }, 'missing closing )'],
   ['Babel', 'FunctionSpec', { runtime: 'inline', source: { inline: 'export default (' } }, 'Unexpected token'],
-  ['the list of prices', 'AIGatewayController', {
+  [
+    'the list of prices',
+    'AIGatewayController',
+    {
       providers: [{ name: 'a', providerType: 'openai' }],
       models: [{ name: 'unheard-of', targets: [{ provider: 'a' }] }],
       consumers: [{ name: 'shop', budget: { usdPerDay: 1 } }],
-    }, 'ModelNotPriced'],
+    },
+    'ModelNotPriced',
+  ],
 ])('loads %s when an object needs it', async (_library, kind, spec, problem) => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-cli-'));
   const object = { apiVersion: 'easegress.megaease.com/v1alpha1', kind, metadata: { name: 'a' }, spec };

@@ -53,7 +53,19 @@ export async function usageCommand(argv: readonly string[], terminal: Terminal):
 
 function formatTable(rows: readonly UsageRow[]): string {
   return aligned([
-    ['NAMESPACE', 'CONSUMER', 'PLAN', 'MEASURE', 'TODAY', 'LEFT', 'THIS MONTH', 'LEFT', 'LAST MONTH', 'DATE', 'UNPRICED TOKENS'],
+    [
+      'NAMESPACE',
+      'CONSUMER',
+      'PLAN',
+      'MEASURE',
+      'TODAY',
+      'LEFT',
+      'THIS MONTH',
+      'LEFT',
+      'LAST MONTH',
+      'DATE',
+      'UNPRICED TOKENS',
+    ],
     ...rows.map((row) => [
       row.namespace,
       row.controller === '' ? row.consumer : `${row.controller}/${row.consumer}`,

@@ -66,7 +66,12 @@ export { priceListSelector } from './ai-gateway-proxy/providers/presets.ts';
 export { aiControllerFields } from './ai-gateway-proxy/fields.ts';
 export { aiGatewayProxySchema, openApiValidatorSchema };
 export { rateLimiterAccess } from './rate-limiter/access.ts';
-export { consumerAccess, type ConsumerSelector, modelAccessFields, planAccess } from '#proxy/toolkit/consumers/schema.ts';
+export {
+  consumerAccess,
+  type ConsumerSelector,
+  modelAccessFields,
+  planAccess,
+} from '#proxy/toolkit/consumers/schema.ts';
 export { isSelected, matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 export { wafRuleFields } from './waf/fields.ts';
 export { canRefuse, readCustomRules } from './waf/rules/seclang.ts';

@@ -2,11 +2,11 @@
 # Installs Codex, Vercel's AI SDK, the MCP SDK and Python's `anthropic`, and prints their folder. Safe to run again.
 set -euo pipefail
 
-cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/ai-clients-1"
+cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/ai-clients-2"
 if ! [ -e "$cache/complete" ]; then
   mkdir -p "$cache"
   npm install --prefix "$cache" --ignore-scripts --no-audit --no-fund --loglevel=error \
-    @openai/codex@0.177.3 ai@7.1.5 @ai-sdk/anthropic@4.0.119 @ai-sdk/openai@4.0.133 @modelcontextprotocol/sdk@1.32.3 >&2
+    @openai/codex@0.177.4 ai@7.1.5 @ai-sdk/anthropic@4.0.119 @ai-sdk/openai@4.0.133 @modelcontextprotocol/sdk@1.32.3 >&2
   python3 -m pip install -q --disable-pip-version-check --no-compile --upgrade --target "$cache/python" anthropic==2.25.0 >&2
   touch "$cache/complete"
 fi

@@ -48,16 +48,22 @@ describe('a missing price', () => {
     for (const objects of [[listed], selected]) expect(await pathsOf('ModelNotPriced', objects)).toEqual(expected);
   });
 
-  it.each([undefined, { matchLabels: { ai: 'yes' } }])('does not matter to a Consumer outside of %j', async (consumerSelector) => {
-    const objects = [controller({ models: [own], consumerSelector }), consumer('shop', { budget })];
-    expect(await pathsOf('ModelNotPriced', objects)).toEqual([]);
-  });
+  it.each([undefined, { matchLabels: { ai: 'yes' } }])(
+    'does not matter to a Consumer outside of %j',
+    async (consumerSelector) => {
+      const objects = [controller({ models: [own], consumerSelector }), consumer('shop', { budget })];
+      expect(await pathsOf('ModelNotPriced', objects)).toEqual([]);
+    },
+  );
 
   it.each([
     ['own', ['spec.filters[0].providerName']],
     ['hosted', []],
   ])('is judged for `providerName: %s`', async (providerName, expected) => {
-    const objects = [controller({ consumers: [{ name: 'shop', budget }] }), pipeline('ai', [{ ...gateway, providerName }])];
+    const objects = [
+      controller({ consumers: [{ name: 'shop', budget }] }),
+      pipeline('ai', [{ ...gateway, providerName }]),
+    ];
     expect(await pathsOf('ModelNotPriced', objects)).toEqual(expected);
   });
 });
@@ -82,8 +88,14 @@ describe("a Consumer's limits", () => {
   it.each<[string, Mapping[]]>([
     ['the same Pipeline', [pipeline('ai', [auth, gateway])]],
     ["an HTTPServer's GlobalFilter", [ai, web, outer()]],
-    ["an Ingress's annotation", [ai, pipeline('auth', [auth]), ingress({ 'easegress.ingress.kubernetes.io/filters': 'Pipeline/auth' })]],
-    ['an attached GlobalFilter', [ai, ingress(), outer({ targetRefs: [{ group: 'networking.k8s.io', kind: 'IngressClass', name: 'easegress' }] })]],
+    [
+      "an Ingress's annotation",
+      [ai, pipeline('auth', [auth]), ingress({ 'easegress.ingress.kubernetes.io/filters': 'Pipeline/auth' })],
+    ],
+    [
+      'an attached GlobalFilter',
+      [ai, ingress(), outer({ targetRefs: [{ group: 'networking.k8s.io', kind: 'IngressClass', name: 'easegress' }] })],
+    ],
   ])('need the selector behind a ConsumerAuth in %s', async (_, objects) => {
     expect(await ignored(shop, controller(), ...objects)).toEqual(both);
     expect(await ignored(shop, controller(), selecting, ...objects)).toEqual(both);

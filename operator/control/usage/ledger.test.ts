@@ -353,7 +353,8 @@ it('resets the totals that a proxy has stored if the ledger was deleted', () => 
 
 it('reads all that release 0.8.0 has stored, and only adds the names of the consumers', () => {
   // Written by that release, 20 seconds before the time of the fleet.
-  const text = '{"version":1,"accounts":{"206d43bbdf38ce2f99895306":[1835395090000,900,900,0],"c592f56f91f7f02a9ca4e1bb":[1835395090000,900000,900000,0]},"counted":{"a":2},"details":[[70,""],[70000,""]]}';
+  const text =
+    '{"version":1,"accounts":{"206d43bbdf38ce2f99895306":[1835395090000,900,900,0],"c592f56f91f7f02a9ca4e1bb":[1835395090000,900000,900000,0]},"counted":{"a":2},"details":[[70,""],[70000,""]]}';
   const fleet = new Fleet();
   fleet.stored.push(text);
   fleet.name = 'default/models/shop';

@@ -18,7 +18,8 @@ export function readUsage(
   const { use, lastMonth } = ledger.useOf(budgetIdOf(owner, who.consumer, measure));
   const [time, month, day] = use;
   const unpriced = measure === 'usd' ? ledger.useOf(budgetIdOf(owner, who.consumer, 'unpriced')) : null;
-  if (limits === undefined && ![month, lastMonth, unpriced?.use[1], unpriced?.lastMonth].some(Boolean)) return undefined;
+  if (limits === undefined && ![month, lastMonth, unpriced?.use[1], unpriced?.lastMonth].some(Boolean))
+    return undefined;
   const date = new Date(time).toISOString();
   const unit = measure === 'usd' ? unitsPerDollar : 1;
   const left = (limit: number | undefined, used: number) =>

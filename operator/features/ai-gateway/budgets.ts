@@ -35,7 +35,14 @@ export function startBudgets(context: StartContext): Running {
   };
   const isExpendable = (id: string) => budgets.get(id)?.limits === undefined;
   const service = context.run.use(
-    new LedgerService({ ...context, topic: 'tokens', title: 'AI budgets', names: ['ai-budgets'], consumerOf, isExpendable }),
+    new LedgerService({
+      ...context,
+      topic: 'tokens',
+      title: 'AI budgets',
+      names: ['ai-budgets'],
+      consumerOf,
+      isExpendable,
+    }),
   );
   return {
     compiled(delta) {
@@ -70,7 +77,7 @@ function replaceBudgets(all: Map<string, Budget>, controller: string, { budgets 
   for (const { name: consumer, ...byMeasure } of budgets) {
     for (const measure of ['tokens', 'usd', 'unpriced'] as const) {
       const limits = measure === 'unpriced' ? undefined : byMeasure[measure];
-        all.set(budgetIdOf(controller, consumer, measure), { controller, consumer, measure, limits });
+      all.set(budgetIdOf(controller, consumer, measure), { controller, consumer, measure, limits });
     }
   }
 }

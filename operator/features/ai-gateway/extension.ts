@@ -65,7 +65,7 @@ export const aiGateway: Extension = {
     claims(object, { add }) {
       const { namespace, name, createdAt } = object;
       if (object.kind === 'Consumer' && object.spec.budget !== undefined)
- add(budgetedConsumers, { key: namespace, member: name, value: keyOf(object) });
+        add(budgetedConsumers, { key: namespace, member: name, value: keyOf(object) });
       if (object.kind === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
     },
     provides: [provide(filterExpansions, expansion)],

@@ -17,7 +17,14 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
   /** The same for its count of unpriced tokens, which enforces no limit. */
   const unpriced = new Map<string, string>();
   const service = context.run.use(
-    new LedgerService({ ...context, topic: 'usage', title: 'Consumers', names, consumerOf: (id) => owners.get(id) ?? unpriced.get(id), isExpendable: (id) => unpriced.has(id) }),
+    new LedgerService({
+      ...context,
+      topic: 'usage',
+      title: 'Consumers',
+      names,
+      consumerOf: (id) => owners.get(id) ?? unpriced.get(id),
+      isExpendable: (id) => unpriced.has(id),
+    }),
   );
   return {
     compiled(delta) {
@@ -31,9 +38,9 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
           continue;
         }
         if (!consumers.has(key)) {
- for (const measure of measures) owners.set(idOf(key, measure), key);
- unpriced.set(idOf(key, 'unpriced'), key);
-}
+          for (const measure of measures) owners.set(idOf(key, measure), key);
+          unpriced.set(idOf(key, 'unpriced'), key);
+        }
         // Type-safe because the cell of the Consumer makes the facts with this key.
         consumers.set(key, facts as ConsumerFacts);
       }

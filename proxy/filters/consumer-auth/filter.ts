@@ -18,7 +18,13 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { accessRefusal, consumerWithIdentity, consumerWithKey } from '#proxy/toolkit/consumers/identify.ts';
 import { PlanLimits } from '#proxy/toolkit/consumers/plan-limits.ts';
-import { type ConsumerRefusal, isUsedUp, maxTotalsWaitMs, refusals, usedUpErrorType } from '#proxy/toolkit/consumers/refusals.ts';
+import {
+  type ConsumerRefusal,
+  isUsedUp,
+  maxTotalsWaitMs,
+  refusals,
+  usedUpErrorType,
+} from '#proxy/toolkit/consumers/refusals.ts';
 import { type KeyPlace, keyPlaceOf } from './key-places.ts';
 import { consumerAuthSchema, type ConsumerAuthSpec } from './schema.ts';
 

@@ -7,7 +7,17 @@ import { consumer } from '#test/support/fixtures/consumers.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { chatEnd, chunk, completion, event, events, json, type Script, startModelProvider, usage } from '#test/support/servers/model-provider.ts';
+import {
+  chatEnd,
+  chunk,
+  completion,
+  event,
+  events,
+  json,
+  type Script,
+  startModelProvider,
+  usage,
+} from '#test/support/servers/model-provider.ts';
 
 const [provider, port, closedPort] = await Promise.all([startModelProvider(), reservePort(), reservePort()]);
 const target = (name: string, model: string, perToken: number) => ({
@@ -29,13 +39,25 @@ const never = new Promise(() => {});
 const attempts: Record<string, [string, object, Script[], number, number]> = {
   'broken-tool-call': ['messages', {}, [brokenCall, brokenCall], 84, 42.42],
   'error-with-usage': ['chat/completions', {}, [json({ error: {}, usage }, 500), json(completion())], 84, 42.42],
-  'refusal': ['chat/completions', {}, [refusal, json(completion())], 42, 0.42],
+  refusal: ['chat/completions', {}, [refusal, json(completion())], 42, 0.42],
   'json-for-a-stream': ['chat/completions', stream, [json(completion()), refusal], 42, 42],
   'failed-response': ['responses', stream, [events(failedResponse), refusal], 42, 42],
   'usage-after-error': ['responses', stream, [events(error, failedResponse, never), refusal], 42, 42],
   'open-after-error': ['chat/completions', stream, [events(error, never), events(chatEnd)], 42, 0.42],
-  'aborted-translation': ['messages', stream, [events(chunk({ content: 'x'.repeat(400) }, ''), chunk({}, 'abort'), event({ usage }))], 42, 42],
-  'overload-after-start': ['messages', { ...stream, model: 'claude' }, [events(messageStart, error), events(chatEnd)], 42, 0.42],
+  'aborted-translation': [
+    'messages',
+    stream,
+    [events(chunk({ content: 'x'.repeat(400) }, ''), chunk({}, 'abort'), event({ usage }))],
+    42,
+    42,
+  ],
+  'overload-after-start': [
+    'messages',
+    { ...stream, model: 'claude' },
+    [events(messageStart, error), events(chatEnd)],
+    42,
+    0.42,
+  ],
   'cut-after-start': ['messages', { ...stream, model: 'claude' }, [events(messageStart), refusal], 42, 42],
 };
 
@@ -52,7 +74,11 @@ const objects = (teams = [...Object.keys(attempts), 'unsent', 'sent', 'mixed']) 
       models: [
         { name: 'chat', targets: [dear], fallback: [cheap] },
         { name: 'unpriced', targets: [unpriced], fallback: [cheap] },
-        { name: 'any', targets: [dear], fallback: [unpriced, { ...dear, price: { ...free.price, cacheRead: 1 } }, free, cheap] },
+        {
+          name: 'any',
+          targets: [dear],
+          fallback: [unpriced, { ...dear, price: { ...free.price, cacheRead: 1 } }, free, cheap],
+        },
         ...['claude', 'retried', 'down'].map((name) => ({ name, targets: [target(name, name, 1)], fallback: [cheap] })),
       ],
       consumerSelector: {},
@@ -68,7 +94,10 @@ const objects = (teams = [...Object.keys(attempts), 'unsent', 'sent', 'mixed']) 
     consumer('customer'),
     server('web', port, [route('/auth', 'auth'), route('/', 'ai')]),
     pipeline('ai', [{ name: 'ai', kind: 'AIGatewayProxy' }]),
-    pipeline('auth', [{ name: 'auth', kind: 'ConsumerAuth' }, { name: 'ai', kind: 'AIGatewayProxy' }]),
+    pipeline('auth', [
+      { name: 'auth', kind: 'ConsumerAuth' },
+      { name: 'ai', kind: 'AIGatewayProxy' },
+    ]),
   );
 const world = await startWorld({ manifests: { 'ai.yaml': objects() }, threads: 0 });
 const soon = <T>(read: () => T) => expect.poll(read, { timeout: 20_000 });
@@ -78,7 +107,12 @@ const rowsOf = async (name: string) => (await world.control.usage()).filter((row
 const totalsOf = async (name: string) => (await rowsOf(name)).map(({ thisMonth }) => thisMonth);
 
 async function post(key: string, fields = {}, { api = 'chat/completions', signal = null as AbortSignal | null } = {}) {
-  const request = { method: 'POST', headers: { 'X-Api-Key': key }, body: JSON.stringify({ ...question, ...fields }), signal };
+  const request = {
+    method: 'POST',
+    headers: { 'X-Api-Key': key },
+    body: JSON.stringify({ ...question, ...fields }),
+    signal,
+  };
   const response = await fetch(`http://127.0.0.1:${port}/${api}`, request);
   return { status: response.status, headers: response.headers, text: await response.text() };
 }
@@ -98,14 +132,19 @@ it('counts the reported usage of each attempt at its own price, and nothing for 
     await soon(async () => [name, await totalsOf(name)]).toEqual([name, billed]);
   const series = /(?<=easegress_ai_)(?:requests|cost_usd)_total.*"error-with-usage".*/g;
   await soon(async () => (await metrics()).match(series)?.toSorted()).toEqual(
-    [/^cost.*"first".* 42$/, /^cost.*"second".* 0.42$/, /^requests.*"second".* 1$/].map((line) => expect.stringMatching(line)),
+    [/^cost.*"first".* 42$/, /^cost.*"second".* 0.42$/, /^requests.*"second".* 1$/].map((line) =>
+      expect.stringMatching(line),
+    ),
   );
 });
 
 it('charges a client that leaves only while a provider has its request', async () => {
   const client = new AbortController();
   const call = (key: string, model: string) => post(key, { model }, { signal: client.signal }).catch(() => null);
-  provider.scripts.push((response) => response.destroy(), () => {});
+  provider.scripts.push(
+    (response) => response.destroy(),
+    () => {},
+  );
   const calls = [call('unsent', 'down'), call('unsent', 'retried')];
   await soon(async () => (await metrics()).match(/event="retry"/g)?.length).toBe(2);
   calls.push(call('sent', 'retried'));
@@ -146,13 +185,20 @@ it.each([
   const { headers, text } = await post(key, {}, { api });
   const lasts = Number(headers.get('retry-after')) > 60;
   expect(text).toContain(`"code":"${code}"`);
-  expect([JSON.parse(text).error?.type === 'insufficient_quota', headers.get('x-should-retry') === 'false']).toEqual([lasts, lasts]);
+  expect([JSON.parse(text).error?.type === 'insufficient_quota', headers.get('x-should-retry') === 'false']).toEqual([
+    lasts,
+    lasts,
+  ]);
 });
 
 it("marks tokens without a price, and keeps a team's totals after its removal and a restart", async () => {
   provider.scripts.push(json({ error: {}, usage }, 500));
   for (const key of ['mixed', 'key-of-customer']) await post(key, { model: 'unpriced' });
-  await soon(async () => (await rowsOf('customer')).at(-1)).toMatchObject({ measure: 'usd', thisMonth: 0, unpricedTokensThisMonth: 42 });
+  await soon(async () => (await rowsOf('customer')).at(-1)).toMatchObject({
+    measure: 'usd',
+    thisMonth: 0,
+    unpricedTokensThisMonth: 42,
+  });
   const exported = /\ndefault,mixed,models,,usd,[\d.]+,0.42,0,,,(\d{4}-\d\d)-\d\d,\1,\d{4}-\d\d,\d+,42,0\n$/;
   await soon(async () => usageCsv(await rowsOf('mixed'))).toMatch(exported);
   await world.write('ai.yaml', objects([]));

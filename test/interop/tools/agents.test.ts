@@ -19,6 +19,9 @@ it("serves Codex, Vercel's AI SDK and Python's anthropic with their defaults", {
   expect(await outcomeOf('models.ts')).toEqual({
     codexAfterOverload: { said: expect.stringContaining('sunny'), calls: 2 },
     codexWithLongInput: { said: expect.stringContaining('context window'), calls: 1 },
+    codexAfterSilence: { said: expect.stringContaining('sunny'), calls: 1 },
+    codexOverBudget: { said: expect.stringContaining('Quota exceeded'), calls: 0 },
+    codexOverQuota: { said: expect.stringContaining('Quota exceeded'), calls: 0 },
     vercelAfterOverload: { said: 'sunny', calls: 2 },
     vercelWithCutStream: { said: expect.stringMatching(/^sunny(?: the provider broke off its answer)+$/), calls: 1 },
     vercelTranslated: { said: 'Hello', calls: 1 },

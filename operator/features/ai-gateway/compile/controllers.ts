@@ -63,7 +63,13 @@ export const controllerCell: CellKind<Output> = {
     const shared = findDuplicateKeys(spec.consumers ?? [], values ?? {}, source.origin);
     return {
       units: [],
-      diagnostics: [...parsed.diagnostics, ...missing.map(rewordMissingKey), ...pools.diagnostics, ...shared, ...unpricedTargets(read, parsed.object, source.origin)],
+      diagnostics: [
+        ...parsed.diagnostics,
+        ...missing.map(rewordMissingKey),
+        ...pools.diagnostics,
+        ...shared,
+        ...unpricedTargets(read, parsed.object, source.origin),
+      ],
       facts,
     };
   },
@@ -139,7 +145,8 @@ export const expansion: FilterExpansion = {
       ...(consumerSelector && { consumerSelector, keysOnly: !isOwn }),
       ...(mtls && { mtls }),
     };
-    const findings = own['providerName'] === undefined ? [] : unpricedDefault(read, object, textOf(own['providerName']), place);
+    const findings =
+      own['providerName'] === undefined ? [] : unpricedDefault(read, object, textOf(own['providerName']), place);
     return { spec, source, policies: resilience, findings };
   },
 };

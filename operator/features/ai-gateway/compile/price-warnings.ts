@@ -16,7 +16,11 @@ import type { ControllerSpec } from '../resources/controller.ts';
 type Controller = TypedObject<'AIGatewayController'>;
 
 /** The object keys of the Consumers that have a budget. Key: the namespace. */
-export const budgetedConsumers: InputKind<Group<string> | null> = { name: 'budgeted-consumers', level: 0, absent: null };
+export const budgetedConsumers: InputKind<Group<string> | null> = {
+  name: 'budgeted-consumers',
+  level: 0,
+  absent: null,
+};
 
 /** Compile reads no clock. At this time, the latest entry of each model in the list applies. */
 const timestamp = new Date('2100-01-01');
@@ -76,7 +80,11 @@ function requestsByModel(read: Reader, controller: Controller): Map<string, stri
 }
 
 /** Names the first model without a list price. A pattern only counts if the list lacks its provider altogether. */
-function priceFault({ providers }: ControllerSpec, providerName: string, models: readonly string[]): string | undefined {
+function priceFault(
+  { providers }: ControllerSpec,
+  providerName: string,
+  models: readonly string[],
+): string | undefined {
   const provider = providers.find(({ name }) => name === providerName);
   const seller = provider && priceListSelector(provider);
   const unpriced = models.find((model) => {

@@ -38,7 +38,9 @@ export function ignoredLimits(consumer: ConsumerContent, namespace: string, cont
   };
   if (disabled === true) return [];
   return [
-    ...(Object.keys({ ...tokens, ...usd }).length > 0 ? [warn('budget', 'it neither counts nor enforces this budget')] : []),
+    ...(Object.keys({ ...tokens, ...usd }).length > 0
+      ? [warn('budget', 'it neither counts nor enforces this budget')]
+      : []),
     ...(models?.includes('*') === false ? [warn('models', 'it does not restrict this Consumer to these models')] : []),
   ];
 }

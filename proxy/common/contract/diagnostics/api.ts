@@ -10,7 +10,8 @@ export const apiDiagnostics = {
   ConsumerLimitIgnored: {
     severity: 'warning',
     title: "A Consumer's limit has no effect",
-    cause: 'Only an AIGatewayController with `consumerSelector` applies `budget` and `models`. A ConsumerAuth does not.',
+    cause:
+      'Only an AIGatewayController with `consumerSelector` applies `budget` and `models`. A ConsumerAuth does not.',
     remedy: "Select the Consumer in `consumerSelector` of a controller in the Consumer's namespace.",
   },
   ModelNotPriced: {

@@ -96,7 +96,8 @@ export function statusOfErrorType(type: unknown): number | undefined {
 export function errorBody({ format }: Api, error: ApiError): object {
   const { status, code, message, param, extraFields } = error;
   const type = errorTypes[status] ?? (status < 500 ? 'invalid_request_error' : 'api_error');
-  if (format === 'openai') return { error: { message, type: isUsedUp(error) ? usedUpErrorType : type, param, code, ...extraFields } };
+  if (format === 'openai')
+    return { error: { message, type: isUsedUp(error) ? usedUpErrorType : type, param, code, ...extraFields } };
   const details =
     extraFields['details'] ??
     (typeof extraFields['code'] === 'string' ? { error_code: extraFields['code'] } : undefined);

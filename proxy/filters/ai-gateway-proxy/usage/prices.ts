@@ -39,7 +39,9 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
   /** A target for another model of the same provider, with the `price` that the controller states for that model. */
   const targetOf = ({ provider }: Target, model: string): Target => {
     const configured = models.flatMap(({ name, targets: first, fallback }) =>
-      [...first, ...fallback].filter((one) => one.provider === provider.spec.name && matchesModel(one.model ?? name, model)),
+      [...first, ...fallback].filter(
+        (one) => one.provider === provider.spec.name && matchesModel(one.model ?? name, model),
+      ),
     );
     return { provider, model, price: configured.find(({ price }) => price !== undefined)?.price };
   };

@@ -6,6 +6,8 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { consumer } from '#test/support/fixtures/consumers.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -28,10 +30,25 @@ const port = await reservePort();
 const objects = manifest(
   object('AIGatewayController', 'models', {
     providers: [{ name: 'one', providerType: 'openai', baseURL: provider.url }],
-    models: [{ name: 'chat', targets: [{ provider: 'one' }], fallback: [{ provider: 'one', model: 'spare' }] }],
-    consumers: [{ name: 'team', keys: ['made-up'] }],
+    models: [
+      {
+        name: 'chat',
+        targets: [{ provider: 'one', price: { input: 1, output: 1 } }],
+        fallback: [{ provider: 'one', model: 'spare' }],
+      },
+    ],
+    consumers: [
+      { name: 'team', keys: ['made-up'] },
+      { name: 'spent', keys: ['spent'], budget: { usdPerMonth: 0 } },
+    ],
   }),
-  server('web', port, [route('/', 'ai')]),
+  object('Plan', 'none', { quota: { requestsPerMonth: 0 } }),
+  consumer('planned', { plan: 'none' }),
+  server('web', port, [route('/auth', 'auth'), route('/', 'ai')]),
+  pipeline('auth', [
+    { name: 'auth', kind: 'ConsumerAuth' },
+    { name: 'ai', kind: 'AIGatewayProxy' },
+  ]),
   pipeline('ai', [{ name: 'ai', kind: 'AIGatewayProxy' }]),
 );
 await using _world = await startWorld({ manifests: { 'ai.yaml': objects }, threads: 0 });
@@ -47,7 +64,7 @@ const begun = [
   { type: 'response.output_item.added', output_index: 0, item },
   { type: 'response.output_text.delta', item_id: item.id, output_index: 0, content_index: 0, delta: 'sunny' },
 ];
-const sunny = stream(
+const answer = [
   ...begun,
   {
     type: 'response.output_item.done',
@@ -58,17 +75,24 @@ const sunny = stream(
     type: 'response.completed',
     response: { ...response, usage: { input_tokens: 9, output_tokens: 1, total_tokens: 10 } },
   },
+];
+const sunny = stream(...answer);
+/** Reasons silently for 45 s. */
+const pondering = events(
+  event({ type: 'response.created', response }),
+  ...Array.from({ length: 45 }, () => [() => setTimeout(1000), event({ type: 'keepalive' })]).flat(),
+  ...answer.map(event),
 );
 const overloaded = failing('service_unavailable_error', 'server_is_overloaded');
 const toolCall = { id: 'call_1', function: { name: 'weather', arguments: '{"city":"Oslo"}' } };
 
 /** What a program prints, also if it fails. */
-function outputOf(program: string, argv: string[]): Promise<string> {
+function outputOf(program: string, argv: string[], key = 'made-up'): Promise<string> {
   const env = {
     PATH: process.env['PATH'],
     HOME: home.path,
     CODEX_HOME: home.path,
-    KEY: 'made-up',
+    KEY: key,
     PYTHONPATH: join(installed, 'python'),
   };
   return new Promise((resolve) => {
@@ -82,10 +106,15 @@ writeFileSync(
   join(home.path, 'config.toml'),
   `model = "chat"
 model_provider = "gateway"
-model_providers.gateway = { name = "gateway", base_url = "${origin}/v1", env_key = "KEY" }
+model_providers.gateway = { name = "gateway", base_url = "${origin}/v1", env_key = "KEY", stream_idle_timeout_ms = 25000 }
 `,
 );
-const codex = () => outputOf(join(installed, 'node_modules/.bin/codex'), ['exec', '--skip-git-repo-check', 'Weather?']);
+const codex = (key?: string, path = '/v1') =>
+  outputOf(
+    join(installed, 'node_modules/.bin/codex'),
+    ['exec', '--skip-git-repo-check', '-c', `model_providers.gateway.base_url="${origin}${path}"`, 'Weather?'],
+    key,
+  );
 const python = () => outputOf('python3', [join(import.meta.dirname, 'tool-runner.py'), origin]);
 
 Object.assign(globalThis, { AI_SDK_LOG_WARNINGS: false });
@@ -112,6 +141,9 @@ console.log(
   JSON.stringify({
     codexAfterOverload: await outcomeOf(codex, overloaded, sunny),
     codexWithLongInput: await outcomeOf(codex, failing('invalid_request_error', 'context_length_exceeded')),
+    codexAfterSilence: await outcomeOf(codex, pondering),
+    codexOverBudget: await outcomeOf(() => codex('spent')),
+    codexOverQuota: await outcomeOf(() => codex('key-of-planned', '/auth')),
     vercelAfterOverload: await outcomeOf(streamed(openai), overloaded, sunny),
     vercelWithCutStream: await outcomeOf(streamed(openai), stream(...begun)),
     vercelTranslated: await outcomeOf(async () => (await generateText({ model: anthropic, prompt: 'Hi' })).text),

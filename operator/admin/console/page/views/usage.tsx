@@ -15,9 +15,17 @@ const columns: readonly Column<UsageRow>[] = [
   { title: 'Measure', phone: 'below', cell: ({ measure }) => (measure === 'usd' ? 'cost' : measure) },
   { title: 'Today', shape: 'number', cell: (row) => formatAmount(row, row.today, row.unpricedTokensToday) },
   { title: 'Left today', shape: 'number', cell: (row) => remainder(row, row.leftToday) },
-  { title: 'This month', shape: 'number', cell: (row) => formatAmount(row, row.thisMonth, row.unpricedTokensThisMonth) },
+  {
+    title: 'This month',
+    shape: 'number',
+    cell: (row) => formatAmount(row, row.thisMonth, row.unpricedTokensThisMonth),
+  },
   { title: 'Left this month', shape: 'number', cell: (row) => remainder(row, row.leftThisMonth) },
-  { title: 'Last month', shape: 'number', cell: (row) => formatAmount(row, row.lastMonth, row.unpricedTokensLastMonth) },
+  {
+    title: 'Last month',
+    shape: 'number',
+    cell: (row) => formatAmount(row, row.lastMonth, row.unpricedTokensLastMonth),
+  },
 ];
 
 export function UsageView() {
