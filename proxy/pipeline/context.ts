@@ -6,6 +6,8 @@
 // A node that completes asynchronously holds the token that defer() gave it. Only the context's current token is valid.
 // A token becomes invalid when its node ends, when it is used, or when the client disconnects.
 
+import type { Diagnosis } from './diagnosis.ts';
+import { recordRewrite } from './rewritten-path.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { RepeatableBody } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -154,9 +156,21 @@ export class Context extends SharedStateAccessors implements RequestContext {
     if (this.namespace === defaultNamespace) this.shared.claims = claims;
   }
 
-  addTag(text: string): void {
+  noteRewrite(formerTarget: string): void {
+    const { defaultRequest: request, defaultResponse: response } = this;
+    // A rewrite after the response, as for an error page, says nothing about the path that the route's server got.
+    const isLate = response !== null && response.isPlaceholder !== true;
+    if (request === null || isLate || this.isBranch || this.namespace !== defaultNamespace) return;
+    recordRewrite(this.shared, formerTarget, request.target);
+  }
+
+  addTag(tag: string | Diagnosis): void {
+    if (typeof tag !== 'string') {
+      this.shared.diagnosis ??= tag;
+      return;
+    }
     const tags = (this.shared.tags ??= []);
-    if (tags.length < maxTags) tags.push(text.length > maxTagLength ? `${text.slice(0, maxTagLength)}...` : text);
+    if (tags.length < maxTags) tags.push(tag.length > maxTagLength ? `${tag.slice(0, maxTagLength)}...` : tag);
   }
 
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void {

@@ -5,6 +5,7 @@
 //   create(spec, scope) ─▶ handle(ctx) × n ─▶ dispose()       create may return a promise
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
 
+import type { Diagnosis } from './diagnosis.ts';
 import type { z } from 'zod';
 import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
@@ -242,7 +243,10 @@ export interface RequestContext {
   noteClaimsUse(claims: Claims): void;
   /** A template or step has used this header of the client, in lower case. Steps then keep their response private. */
   noteHeaderUse(name: string): void;
-  addTag(text: string): void;
+  /** Adds a remark to the access log. A diagnosis also lists the request among the console's failures. */
+  addTag(tag: string | Diagnosis): void;
+  /** The filter has changed the path of `formerTarget`, using only that path and the spec, so logs may show the result. */
+  noteRewrite(formerTarget: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
   /** Also works while the response streams, and in an onDone() callback. */

@@ -4,6 +4,7 @@
 // A new field belongs here if it describes the client, the route or the outcome of the whole request. It belongs in
 // Context if two branches that run at the same time need different values.
 
+import type { Diagnosis } from './diagnosis.ts';
 import { currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { currentVersionOf, type PoolHandle, type Upstream } from '#proxy/upstream/upstream.ts';
@@ -84,6 +85,9 @@ export class SharedState {
   workflow: Workflow | null = null;
   data: Record<string, unknown> | null = null;
   tags: string[] | null = null;
+  diagnosis: Diagnosis | null = null;
+  /** See rewritten-path.ts. Empty while the path is the one that the client sent. */
+  rewrittenPath = '';
   operations: Operation[] | null = null;
   doneHooks: (() => void)[] | null = null;
 

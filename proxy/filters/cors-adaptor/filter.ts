@@ -1,9 +1,12 @@
 // CORSAdaptor: answers preflight requests, rejects cross-origin requests that are not allowed, and adds CORS headers to all
 // other responses. Errors of the gateway get them too, so that scripts can read the status.
 
+import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
+import { type CorsSettings, noteCorsRefusal, watchCorsResponse } from '#proxy/toolkit/fields/cors-refusal.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import {
+  type FilterScope,
   type PipelineRequest,
   type PipelineResponse,
   type RequestContext,
@@ -19,7 +22,8 @@ type Result = ResultOf<typeof corsAdaptorSchema>;
 
 export const corsAdaptor = defineFilter({
   schema: corsAdaptorSchema,
-  create(spec) {
+  create(spec, scope) {
+    const settings = settingsOf(scope);
     const policy = new CorsPolicy(spec);
     return {
       preflights: 'answers',
@@ -29,7 +33,8 @@ export const corsAdaptor = defineFilter({
         const { headers, method } = request;
         const origin = headers.get('origin') ?? '';
         const wanted = method === 'OPTIONS' ? (headers.get('access-control-request-method') ?? '') : '';
-        if (origin !== '' && wanted !== '') return preflight(ctx, policy, { origin, wanted, request });
+        if (policy.isDeclared) watchCorsResponse(ctx, request, settings);
+        if (origin !== '' && wanted !== '') return preflight(ctx, policy, { origin, wanted, request, settings });
         // Also for requests without an origin: a cache must not reuse the response for a cross-origin request.
         ctx.onResponse(varyByOrigin);
         if (origin !== '' && policy.isDeclared) {
@@ -37,8 +42,10 @@ export const corsAdaptor = defineFilter({
           return '';
         }
         if (origin === '' || isOwn(request, origin)) return '';
-        if (!policy.allows(origin, method)) {
+        const refusal = policy.refusalOf(origin, method);
+        if (refusal !== null) {
           if (isFromOwnPage(ctx, request, origin)) return '';
+          noteCorsRefusal(ctx, refusal, settings);
           // For a WebSocket handshake, 200 would hide that it was refused.
           answerWith(ctx, request.tunnel === null ? 200 : 403);
           return 'rejected';
@@ -50,18 +57,30 @@ export const corsAdaptor = defineFilter({
   },
 });
 
+/** The Gateway API has other names for the fields. */
+function settingsOf({ id, name }: FilterScope): CorsSettings {
+  const field = (what: string): string =>
+    scopeOfUnit(id) === 'HTTPRoute' ? `\`allow${what}\` of the route's CORS filter` : `\`allowed${what}\` of filter ${name}`;
+  return { origin: field('Origins'), method: field('Methods'), header: field('Headers') };
+}
+
 interface Preflight {
+  readonly settings: CorsSettings;
   readonly origin: string;
   /** Value of Access-Control-Request-Method. */
   readonly wanted: string;
   readonly request: PipelineRequest;
 }
 
-function preflight(ctx: RequestContext, policy: CorsPolicy, { origin, wanted, request }: Preflight): Result {
+function preflight(ctx: RequestContext, policy: CorsPolicy, { origin, wanted, request, settings }: Preflight): Result {
   const names = request.headers.getAll('access-control-request-headers').join(', ');
   const headers = HeaderList.of(['Vary', 'Origin, Access-Control-Request-Method, Access-Control-Request-Headers']);
   if (policy.isDeclared) policy.declare(headers, origin, wanted, names);
-  else if (policy.allows(origin, wanted) && policy.allowsHeaders(names)) policy.grant(headers, origin, wanted, names);
+  else {
+    const refusal = policy.refusalOf(origin, wanted, names);
+    if (refusal === null) policy.grant(headers, origin, wanted, names);
+    else noteCorsRefusal(ctx, refusal, settings);
+  }
   answerWith(ctx, 204, '', headers);
   return 'preflighted';
 }

@@ -1,6 +1,7 @@
 // A CORS policy: which origins, methods and headers are allowed, and the response headers that say so. Origins are compared
 // case-insensitively, as in Easegress.
 
+import { type CorsRefusal, refusedHeaders, simpleMethods } from '#proxy/toolkit/fields/cors-refusal.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { canonicalOrigin } from './origins.ts';
 import type { CorsSpec } from './schema.ts';
@@ -47,16 +48,11 @@ export class CorsPolicy {
     this.maxAge = spec.maxAge === 0 ? '' : String(Math.max(0, spec.maxAge));
   }
 
-  allows(origin: string, method: string): boolean {
-    return this.allowsOrigin(origin.toLowerCase()) && this.allowsMethod(method);
-  }
-
-  allowsHeaders(names: string): boolean {
-    if (this.anyHeader || names === '') return true;
-    return names.split(',').every((name) => {
-      const trimmed = name.trim().toLowerCase();
-      return trimmed === '' || this.headers.has(trimmed);
-    });
+  /** Null if the request is allowed. `names` are the headers that a preflight announces. */
+  refusalOf(origin: string, method: string, names = ''): CorsRefusal | null {
+    if (!this.allowsOrigin(origin.toLowerCase())) return ['origin', origin];
+    if (!this.allowsMethod(method)) return ['method', method];
+    return names === '' ? null : refusedHeaders(names, this.headers);
   }
 
   /** For the response to an allowed preflight request. */
@@ -116,6 +112,5 @@ export class CorsPolicy {
   }
 }
 
-const simpleMethods = ['GET', 'HEAD', 'POST'];
 const simpleHeaders = ['accept', 'content-type', 'x-requested-with'];
 const ownFields = ['access-control-allow-credentials', 'access-control-expose-headers'];

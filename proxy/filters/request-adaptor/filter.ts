@@ -95,6 +95,7 @@ class RequestAdaptor implements FilterInstance<Result> {
     const pathEdit = isRoutedPath ? ctx.sideEffects?.of(`${this.scope.id} ${ctx.ruleUnit}`) : undefined;
     const { target } = request;
     applyChanges(ctx, request, pathEdit?.isDone === true ? { ...changes, path: null } : changes);
+    if (changes.path !== null && changes.path === this.changes.path) ctx.noteRewrite(target);
     if (pathEdit !== undefined) pathEdit.isDone ||= request.target !== target;
     if (this.compresses) compressRequest(request);
     if (this.decompresses && decompressRequest(request)) return this.decompressed(ctx, request);

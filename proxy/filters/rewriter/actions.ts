@@ -65,13 +65,18 @@ function newPath(text: string): Effect {
   // `text` names.
   const mayAscend = hasParentSegment(text);
   const refuse = response({ status: 400, reason: 'the rewritten path has the segment `..`' });
+  // Other variables, and groups that were not taken from the path, may hold secrets from the query or the headers.
+  const usesOnlyPath = !/\$(?!\{?(?:\d|uri\b))/.test(text);
+  const usesGroups = /\$\{?\d/.test(text);
   return (run) => {
-    const { request } = run.variables;
+    const { ctx, request, groups, hasDecodedGroups } = run.variables;
+    const { target } = request;
     let path = forPath(value(run.variables));
     // A decoded `%3B` would begin a parameter, which Tomcat drops.
     if (path.includes(';') && /%3b/i.test(rawPathOf(request.target))) path = path.replaceAll(';', '%3B');
     if (!mayAscend && hasParentSegment(path)) return refuse(run);
-    request.target = (path.startsWith('/') ? path : `/${path}`) + rawQueryOf(request.target);
+    request.target = (path.startsWith('/') ? path : `/${path}`) + rawQueryOf(target);
+    if (usesOnlyPath && (!usesGroups || hasDecodedGroups || groups.length === 0)) ctx.noteRewrite(target);
     return undefined;
   };
 }

@@ -14,6 +14,8 @@ import { copyRemovers } from '#proxy/toolkit/variables/checked.ts';
 import { variablesOf } from '#proxy/toolkit/variables/variables.ts';
 import { compileAction, compileResponseEdit, type Effect, reroute } from './actions.ts';
 import { compileCondition, type Test } from './conditions.ts';
+import { type CorsSettings, watchCorsResponse } from '#proxy/toolkit/fields/cors-refusal.ts';
+import { corsSettingsOf } from './cors.ts';
 import { Run } from './run.ts';
 import { type Condition, fromServer, rewriterSchema, type Step } from './schema.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
@@ -35,17 +37,20 @@ class Rewriter implements FilterInstance<Result> {
   readonly preflights: 'selects' | undefined;
   private readonly steps: readonly CompiledStep[];
   private readonly scope: FilterScope;
+  private readonly corsSettings: CorsSettings | null;
 
   constructor(steps: readonly Step[], scope: FilterScope) {
     this.reroutes = steps.some((step) => step.reroute === true);
     this.preflights = steps.every(selectsByRoute) ? 'selects' : undefined;
     this.steps = steps.map(compileStep);
     this.scope = scope;
+    this.corsSettings = corsSettingsOf(steps, scope.id);
   }
 
   handle(ctx: RequestContext): Result {
     const { request } = ctx;
     if (request === null) return '';
+    if (this.corsSettings !== null) watchCorsResponse(ctx, request, this.corsSettings);
     const run = new Run(variablesOf(ctx, request), this.scope);
     beginEffort();
     const result = this.walk(run);

@@ -71,7 +71,8 @@ export type RemedyField =
   | 'serverMaxBodySize'
   | 'limits.headerFields'
   | 'serverMaxHeaderFields'
-  | 'protocol';
+  | 'protocol'
+  | 'url';
 
 /** What has happened, for the access log. It has parts if a higher layer may replace the remedy or add one. */
 export type Detail =
@@ -90,6 +91,15 @@ export function detailText(detail: Detail): string {
 
 export function prefixedDetail(prefix: string, detail: Detail): Detail {
   return typeof detail === 'string' ? prefix + detail : { ...detail, problem: prefix + detail.problem };
+}
+
+/**
+ * For a new connection without TLS that has failed before any response. Most TLS servers just close the connection when
+ * they get plain HTTP, but so does a server that crashes, so the remedy is conditional.
+ */
+export function perhapsTlsPort(problem: string): Detail {
+  const text = 'if the port expects TLS, use `https://` in the URL of the server';
+  return { problem, remedy: { field: 'url', text } };
 }
 
 export class ProxyError extends Error {

@@ -5,7 +5,7 @@
 import { chargeTo, type CpuAccount, currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { Body, BodySink, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { answerOver } from '#proxy/protocols/exchange/body-size.ts';
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { type Detail, ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import { noBody, requestHead, trailerSection } from './client-head.ts';
@@ -341,7 +341,7 @@ export class ClientExchange implements Body, BodySink {
   }
 
   /** The connection was closed before the response started. */
-  lost(text: string): ProxyError {
+  lost(text: Detail): ProxyError {
     return new ProxyError('UpstreamReset', text, { retry: this.sent ? 'idempotent' : 'unsent' });
   }
 

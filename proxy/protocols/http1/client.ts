@@ -10,7 +10,7 @@
 
 import type { OnReadOpts, Socket } from 'node:net';
 import { answerOver } from '#proxy/protocols/exchange/body-size.ts';
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { type Detail, perhapsTlsPort, ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import {
@@ -255,7 +255,9 @@ export class ClientConnection implements WriteOwner {
       } else if (event === parseEvent.end) {
         this.complete(exchange, at === data.length);
       } else if (event === parseEvent.failed) {
-        exchange.fail(new ProxyError('UpstreamProtocol', parser.failText));
+        const isTlsAlert = !exchange.headSeen && data[0] === 0x15 && data[1] === 0x03;
+        const detail = isTlsAlert ? this.withTlsHint('the server answered plain HTTP with a TLS alert') : parser.failText;
+        exchange.fail(new ProxyError('UpstreamProtocol', detail));
       } else {
         if (parser.isTunnel && at < data.length) {
           this.give(exchange, data.subarray(at), slab, owned);
@@ -412,7 +414,7 @@ export class ClientConnection implements WriteOwner {
       if (event === parseEvent.end && reset && parser.length < 0)
         exchange.fail(new ProxyError('UpstreamReset', 'ECONNRESET'));
       else if (event === parseEvent.end) this.complete(exchange, true);
-      else if (untouched) exchange.fail(exchange.lost('closed the connection before responding'));
+      else if (untouched) exchange.fail(exchange.lost(this.withTlsHint('closed the connection before responding')));
       else if (exchange.headSeen)
         exchange.fail(new ProxyError('UpstreamReset', 'connection closed before the end of the response body'));
       else exchange.fail(new ProxyError('UpstreamProtocol', 'connection closed before the end of the response head'));
@@ -431,7 +433,12 @@ export class ClientConnection implements WriteOwner {
     else if (text.startsWith('ERR_SSL_')) {
       const tls = { code: text, isAfterHandshake: true };
       exchange.fail(new ProxyError('TlsFailed', { problem: `${text} after the handshake`, tls }));
-    } else if (this.parser.idle && !exchange.headSeen) exchange.fail(exchange.lost(text));
+    } else if (this.parser.idle && !exchange.headSeen) exchange.fail(exchange.lost(this.withTlsHint(text)));
     else exchange.fail(new ProxyError('UpstreamReset', text));
+  }
+
+  private withTlsHint(problem: string): Detail {
+    const hasSpokenHttp = this.served > 0 || this.interim > 0;
+    return hasSpokenHttp || this.socket === null || 'encrypted' in this.socket ? problem : perhapsTlsPort(problem);
   }
 }

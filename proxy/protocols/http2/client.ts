@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net';
 import type { Body, RequestHead, Scheme } from '#proxy/protocols/exchange/exchange.ts';
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { perhapsTlsPort, ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Destination, ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
 import { clock, deadlineIn, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
 import { readAfterReset } from '#proxy/protocols/http/read-after-reset.ts';
@@ -63,11 +63,13 @@ export class Http2ClientConnection implements ConnectionRole {
   private settingsDeadline = 0;
   /** 0 if no PING was sent, Infinity after a reply. */
   private pongDeadline = 0;
-  private cause: ProxyError = new ProxyError('UpstreamReset', 'connection closed before SETTINGS', { retry: 'unsent' });
+  private cause: ProxyError;
 
   constructor(owner: Http2ClientOwner, scheme: Scheme) {
     this.owner = owner;
     this.scheme = scheme;
+    const problem = 'connection closed before SETTINGS';
+    this.cause = new ProxyError('UpstreamReset', scheme === 'http' ? perhapsTlsPort(problem) : problem, { retry: 'unsent' });
   }
 
   /**

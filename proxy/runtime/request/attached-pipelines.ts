@@ -2,6 +2,8 @@
 // other paths have no such object. RequestRun runs the pipelines that it returns: `through` before the path's own
 // pipeline, and `after` once there is a response. The filters of a Gateway's listener are held in the same way.
 
+import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
+import { recordRewrite } from '#proxy/pipeline/rewritten-path.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
@@ -52,6 +54,16 @@ export class AttachedPipelines {
   /** Null if all have run, so that the path's own pipeline is next. */
   nextThrough(): PipelineInstance | null {
     return this.through[this.passed] ?? null;
+  }
+
+  /** Call it after the last `through` pipeline. False if the rewritten path would leave its prefix. */
+  applyRewrite(ctx: Context): boolean {
+    const request = this.rewrite === null ? undefined : ctx.requests.get(defaultNamespace);
+    if (request === undefined) return true;
+    const { target } = request;
+    const isInside = this.rewrite?.(request) === true;
+    recordRewrite(ctx.shared, target, request.target);
+    return isInside;
   }
 
   /** Call it when a `through` pipeline has reached the end of its flow. False if that pipeline has responded. */

@@ -16,6 +16,10 @@ const fieldRemedies: Partial<Record<RemedyField, Remedies>> = {
   clientMaxBodySize: { Ingress: `raise ${nginx('proxy-body-size')}` },
   serverMaxBodySize: { Ingress: 'raise the annotation `easegress.ingress.kubernetes.io/proxy-server-max-size`' },
   serverMaxHeaderFields: {},
+  url: {
+    Ingress: `if the port expects TLS, set ${nginx('backend-protocol')} to HTTPS or GRPCS`,
+    route: 'if the port expects TLS, add a BackendTLSPolicy',
+  },
   protocol: {
     Ingress: `${otherPort}, and no gRPC in \`backend-protocol\``,
     route: otherPort,

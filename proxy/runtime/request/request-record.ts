@@ -1,5 +1,6 @@
 // Builds the record of a finished request, which feeds the access log, metrics and traces.
 
+import { diagnose } from './diagnose.ts';
 import { type ProxyError, type ProxyErrorCode, proxyErrors, type Detail } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, Outcome } from '#proxy/protocols/exchange/exchange.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
@@ -61,6 +62,7 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     pathLog: run.pathLog,
     method: run.method,
     target: ctx?.loggedTarget ?? run.target,
+    rewrittenPath: ctx?.shared.rewrittenPath,
     authority: run.authority,
     scheme: exchange.head.scheme,
     version: exchange.version,
@@ -77,6 +79,7 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     error: null,
     errorLayer: '',
     errorDetail: '',
+    diagnosis: ctx?.shared.diagnosis,
     endedAt,
     time: listener.wallClock() - durationMs,
     durationMs,
@@ -99,6 +102,8 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     record,
     run.ended ?? outcome.error ?? refusal ?? (run.translated || failure?.status === status ? failure : null),
   );
+  if (status >= 300 && ctx !== null) record.diagnosis = diagnose(record, ctx, run) ?? record.diagnosis;
+  if (record.diagnosis) record.tags = [...record.tags, `${record.diagnosis.code}: ${record.diagnosis.detail}`];
   return record;
 }
 

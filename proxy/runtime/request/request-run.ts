@@ -7,6 +7,7 @@
 //   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
 //              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
+import { recordRewrite } from '#proxy/pipeline/rewritten-path.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors, type Detail } from '#proxy/protocols/exchange/error.ts';
@@ -311,6 +312,7 @@ export class RequestRun implements OpenRequest {
     if (this.ctx === null) this.ctx = this.contextOf(request);
     else this.shareRoute(this.ctx.shared);
     const { shared } = this.ctx;
+    if (request.target !== this.head.target) recordRewrite(shared, this.head.target, request.target);
     shared.maxBodySize = limit;
     shared.originalRequest = this.originalRequest;
     shared.trace = this.trace ?? null;
@@ -379,8 +381,7 @@ export class RequestRun implements OpenRequest {
     if (attached === null || ctx === null) return this.runStage('main', this.main);
     const next = attached.nextThrough();
     if (next !== null) return this.runStage('through', next);
-    const request = attached.rewrite === null ? undefined : ctx.requests.get(defaultNamespace);
-    if (request === undefined || attached.rewrite?.(request) === true) return this.runStage('main', this.main);
+    if (attached.applyRewrite(ctx)) return this.runStage('main', this.main);
     this.ended = new ProxyError('BadRequest', prefixEscapeMessage);
     this.finish();
   }

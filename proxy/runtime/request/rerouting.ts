@@ -138,6 +138,7 @@ export class Rerouting {
     request.deadline = this.former.request.deadline;
     // The request has only passed the filters of a listener, so no rule has rewritten it.
     if (rule === '') return;
+    ctx.shared.rewrittenPath = former.shared.rewrittenPath;
     if (isSameRule && former.variables instanceof Variables) ctx.variables = former.variables.continuedIn(ctx, request);
     variablesOf(ctx, request).set('easegress_rerouted', isSameRule ? 'same' : 'other');
   }

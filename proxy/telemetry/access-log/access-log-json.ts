@@ -42,6 +42,7 @@ const before = {
   spanId: fixed(',"span_id":"'),
   requestId: fixed(',"easegress.request_id":"'),
   firstTrace: fixed(',"easegress.trace":["'),
+  rewrittenPath: fixed(',"easegress.rewritten_path":"'),
   consumer: fixed(',"easegress.consumer":"'),
   user: fixed(',"user.id":"'),
   operationId: fixed(',"easegress.operation_id":"'),
@@ -65,6 +66,7 @@ export function writeJson(line: LogLine, record: RequestRecord, sampleRate: numb
   writeOptional(line, before.traceId, record.traceId);
   writeOptional(line, before.spanId, record.spanId);
   writeRoute(line, record);
+  writeOptional(line, before.rewrittenPath, record.rewrittenPath ?? '');
   writeOptional(line, before.consumer, record.consumer ?? '');
   writeOptional(line, before.user, record.user ?? '');
   writeOptional(line, before.operationId, record.operationId ?? '');

@@ -1,6 +1,7 @@
 // Everything known about one request, for the access log and metrics. The request path fills it in as it goes and
 // passes it to the observer once, when the exchange ends. The observer must not retain it or any of its lists.
 
+import type { Diagnosis } from '#proxy/pipeline/diagnosis.ts';
 import type { AccessLogContent } from '#proxy/common/contract/units/access-log.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
@@ -47,6 +48,8 @@ export interface RequestRecord {
   spanId: string;
   /** Its spans are exported, so that the trace can be looked up. */
   isSampled: boolean;
+  /** The path after the rewrites of routes and literal adaptors. Absent or `` if they have not changed it. */
+  rewrittenPath?: string | undefined;
   /** The final headers, including changes by filters. */
   requestHeaders: HeaderList;
   /** null when no response was sent. */
@@ -61,6 +64,8 @@ export interface RequestRecord {
   /** `listener`, `router`, `pipeline`, `upstream`, `internal`; `` without an error. */
   errorLayer: string;
   errorDetail: string;
+  /** It is also the last of `tags`. */
+  diagnosis?: Diagnosis | null | undefined;
 
   /**
    * The value of `performance.now()` when the request ended, if known. Observers use it because reading the clock again

@@ -10,7 +10,7 @@ import {
 } from '#proxy/common/contract/reports/request-filter.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
-import { cut, layerOf, shownHeader, shownHost, shownPath } from './redact.ts';
+import { codeOf, cut, layerOf, shownHeader, shownHost, shownPath } from './redact.ts';
 
 export type Matcher = (record: RequestRecord) => boolean;
 
@@ -22,7 +22,7 @@ const texts: Readonly<Record<TextField, (record: RequestRecord, header: string) 
   version: ({ version }) => version,
   pipeline: ({ pipeline }) => keyOfUnit(pipeline),
   server: ({ upstreams }) => cut(upstreams.at(-1)?.endpoint ?? ''),
-  error: ({ error }) => error ?? '',
+  error: codeOf,
   layer: layerOf,
   requestId: ({ requestId }) => cut(requestId),
   traceId: ({ traceId }) => traceId,

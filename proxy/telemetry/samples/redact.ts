@@ -1,5 +1,6 @@
 // Turns the record of a request into what the console may show. Everything that is not listed here is left out.
 
+import { diagnoses, type Diagnosis } from '#proxy/pipeline/diagnosis.ts';
 import {
   shownRequestHeaders,
   shownResponseHeaders,
@@ -38,6 +39,7 @@ export function redacted(record: RequestRecord): Redacted {
     scheme: cut(record.scheme),
     host: shownHost(record),
     target: `${shownPath(record)}${shownQuery(record.target)}`,
+    ...(record.rewrittenPath ? { rewrittenPath: shownPath({ target: record.rewrittenPath }) } : {}),
     version: record.version,
     client: cut(record.realIp),
     requestId: cut(record.requestId),
@@ -49,7 +51,7 @@ export function redacted(record: RequestRecord): Redacted {
     bytesIn: record.bytesIn,
     bytesOut: record.bytesOut,
     failure:
-      kind === null ? null : { kind, layer: layerOf(record), code: record.error ?? '', detail: detailOf(record) },
+      kind === null ? null : { kind, layer: layerOf(record), code: codeOf(record), detail: detailOf(record) },
     steps: stepsOf(record),
     attempts: record.upstreams.slice(-maxAttempts).map(({ upstream, endpoint, status, durationMs, error }) => ({
       upstream,
@@ -64,7 +66,10 @@ export function redacted(record: RequestRecord): Redacted {
 }
 
 /** Null if the request did not fail. A 4xx from a server is an ordinary response. */
-export function failureKindOf({ error, status }: RequestRecord): FailureKind | null {
+export function failureKindOf(record: RequestRecord): FailureKind | null {
+  const { error, status } = record;
+  const diagnosis = shownDiagnosis(record);
+  if (diagnosis !== null) return diagnoses[diagnosis.code].kind;
   if (error === null) return status >= 500 ? 'error' : null;
   const { source, layer } = proxyErrors[error];
   if (source !== 'downstream' || error === 'DeadlineExceeded') return 'error';
@@ -73,10 +78,22 @@ export function failureKindOf({ error, status }: RequestRecord): FailureKind | n
 }
 
 /** '' if the request did not fail. */
-export function layerOf({ error, errorLayer, status, upstreams }: RequestRecord): string {
+export function layerOf(record: RequestRecord): string {
+  const { error, errorLayer, status, upstreams } = record;
+  const diagnosis = shownDiagnosis(record);
+  if (diagnosis !== null) return diagnoses[diagnosis.code].layer;
   if (error !== null) return errorLayer;
   if (status < 500) return '';
   return upstreams.some((attempt) => attempt.status === status) ? 'upstream' : 'pipeline';
+}
+
+export function codeOf(record: RequestRecord): string {
+  return shownDiagnosis(record)?.code ?? record.error ?? '';
+}
+
+/** A diagnosis explains the request's error, if there is one. Only a refusal by CORS is unrelated, and must not hide it. */
+function shownDiagnosis({ diagnosis = null, error, status }: RequestRecord): Diagnosis | null {
+  return diagnosis?.code === 'CorsRefused' && (error !== null || status >= 500) ? null : diagnosis;
 }
 
 /** A refused request can have credentials in its authority. */
@@ -85,7 +102,7 @@ export function shownHost({ authority }: RequestRecord): string {
 }
 
 /** Without the query, credentials, and path parameters such as `;jsessionid=`. */
-export function shownPath({ target }: RequestRecord): string {
+export function shownPath({ target }: Pick<RequestRecord, 'target'>): string {
   const end = target.search(/[?#]/);
   let path = end === -1 ? target : target.slice(0, end);
   if (!path.startsWith('/')) path = path.slice(path.lastIndexOf('@') + 1);
@@ -128,6 +145,8 @@ function stepsOf({ traces }: RequestRecord): Redacted['steps'] {
 
 function detailOf(record: RequestRecord): string {
   const { error, errorLayer, status } = record;
+  const diagnosis = shownDiagnosis(record);
+  if (diagnosis !== null) return cut(diagnosis.detail);
   if (error === null) return `${layerOf(record) === 'upstream' ? 'the server' : 'a filter'} responded with ${status}`;
   const detail = cut(record.errorDetail);
   const isOfFilter = errorLayer === 'pipeline' || errorLayer === 'internal';

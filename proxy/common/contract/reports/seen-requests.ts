@@ -33,6 +33,8 @@ export const shownResponseHeaders = [
 export const shownFailures = 100;
 export const shownSamples = 50;
 export const maxScopeUnits = 2_000;
+/** A server is only blamed for a client that has waited this long. Browsers also leave sooner, at a click. */
+export const patienceMs = 500;
 
 /** `error`: the gateway or a server failed. `refusal`: the gateway refused the request, or the client left. */
 const failureKind = z.enum(['error', 'refusal']);
@@ -59,6 +61,8 @@ const seenRequest = z.object({
   host: z.string(),
   /** Path and query, such as `/cart?item=***`. */
   target: z.string(),
+  /** The path after the rewrites of routes and literal adaptors, if they have changed it. */
+  rewrittenPath: z.string().optional(),
   version: z.string(),
   client: z.string(),
   requestId: z.string(),

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import type { Context } from '#proxy/pipeline/context.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { diagnose } from './diagnose.ts';
+
+it.each([
+  ['after a long wait', {}, null, 'Unanswered'],
+  ['after its upload', {}, { length: 10 }, 'Unanswered'],
+  ['during its upload', {}, { length: 5000 }, undefined],
+  ['at once', { durationMs: 40 }, null, undefined],
+  ['before a server was chosen', { endpoint: '' }, null, undefined],
+  ['after the server has responded', { error: null, status: 200 }, null, undefined],
+])('judges the server of a client that leaves %s', (_, changes, body, code) => {
+  const call = { upstream: 'a', title: 'a', endpoint: 'a:80', status: 0, durationMs: 3000, error: 'ClientAbort' as const };
+  const record: Partial<RequestRecord> = { status: 499, bytesIn: 200, upstreams: [{ ...call, ...changes }] };
+  const sent = { exchange: { body } as Exchange, target: '/' };
+  expect(diagnose(record as RequestRecord, {} as Context, sent)?.code).toBe(code);
+});
