@@ -41,6 +41,8 @@ export interface Rate {
 }
 
 export interface Traffic extends Rate {
+  /** Most errors that are not failures are requests whose clients left before the response. */
+  readonly isUnanswered?: true;
   /** Null without requests. */
   readonly p50: number | null;
   readonly p99: number | null;

@@ -380,6 +380,8 @@ export interface RequestRow {
   readonly host: string;
   /** The path, and the names of query parameters. */
   readonly path: string;
+  /** The path after the rewrites of routes and literal adaptors, if they have changed it. */
+  readonly rewrittenPath?: string | undefined;
   readonly status: number;
   readonly durationMs: number;
   readonly client: string;

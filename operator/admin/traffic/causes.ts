@@ -6,6 +6,7 @@ import type { TrafficStats } from './stats.ts';
 import type { ReportedState } from '#proxy/common/contract/reports/live-state.ts';
 import type { RateWindow } from '#proxy/common/contract/reports/traffic.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { patienceMs } from '#proxy/common/contract/reports/seen-requests.ts';
 import { amount, duration, percent } from './amounts.ts';
 import { objectOf, pipelinesOfRoute, unitOf, type Units } from './names.ts';
 import { titleOf } from '#operator/resources/object.ts';
@@ -32,20 +33,22 @@ interface Examined extends RoutePath {
 const outlierFactor = 3;
 const namedServers = 3;
 
-export function causeOf(kind: Problem['kind'], path: RoutePath): Cause {
+export function causeOf({ kind, until }: Pick<Problem, 'kind' | 'until'>, path: RoutePath): Cause {
   const all = { ...path, pipelines: pipelinesOfRoute(path.units, path.route) };
   if (kind === 'slow' || kind === 'slower') return causeOfDelay(all);
   // The statistics of an attached pipeline include the requests of other routes, so the route's main pipeline is
   // examined first.
   const own = { ...all, pipelines: all.pipelines.filter(({ name }) => name === path.route.row.pipeline) };
-  if (kind === 'refusing') return clientsLeave(path.route) ? null : (causeOfRefusals(own) ?? causeOfRefusals(all));
-  const window = kind === 'recovered' ? 'm15' : failureWindow(path.route);
+  if (kind === 'refusing' && clientsLeave(path.route))
+    return (path.route.latency?.p99 ?? 0) >= patienceMs ? causeOfDelay(all) : null;
+  if (kind === 'refusing') return causeOfRefusals(own) ?? causeOfRefusals(all);
+  const window = until === null ? failureWindow(path.route) : 'm15';
   return causeOfFailures(own, window) ?? causeOfFailures(all, window);
 }
 
 /** A saturated proxy delays and fails calls to healthy servers too, so it is named before the `cause` along the route. */
-export function afterOverload(kind: Problem['kind'], overload: ReportedState | undefined, cause: Cause): Cause {
-  if (overload === undefined || kind === 'recovered') return cause;
+export function afterOverload(until: Problem['until'], overload: ReportedState | undefined, cause: Cause): Cause {
+  if (overload === undefined || until !== null) return cause;
   const further = cause === null ? '' : `; if that is not the reason: ${cause.text}`;
   return { object: null, text: `a proxy is ${overload.state}${further}` };
 }

@@ -21,7 +21,7 @@ import { titleOf } from '#operator/resources/object.ts';
 import { problemKinds, sortNames, type Problem } from './page.ts';
 import type { RecentChanges } from '#operator/control/recent-changes.ts';
 import { readRows, type Scope } from './scope.ts';
-import { refusingMore, symptomsOf, type Symptom } from './symptoms.ts';
+import { clientsLeave, refusingMore, symptomsOf, type Symptom } from './symptoms.ts';
 
 export interface ProblemSources {
   readonly askFleet: AskFleet;
@@ -49,11 +49,11 @@ export async function readProblems(sources: ProblemSources, scope: Scope | null)
   const routes = new Map(lists.flatMap(({ rows }) => rows).map((row) => [row.id, row]));
   const suspects = [...routes.values()]
     .flatMap((route) => symptomsOf(route).map((symptom): Suspect => ({ ...symptom, route })))
-    .toSorted((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind) || b.weight - a.weight);
-  const alike = Map.groupBy(suspects, ({ kind, route }) => `${kind} ${route.row.pipeline || route.unit}`);
+    .toSorted((a, b) => rankOf(a) - rankOf(b) || b.weight - a.weight);
+  const alike = Map.groupBy(suspects, (one) => `${rankOf(one)} ${one.route.row.pipeline || one.route.unit}`);
   const groups = [...alike.values()].slice(0, maxProblems);
   const worst = groups.flatMap((group) => group.slice(0, 1));
-  const anyFails = worst.some(({ kind }) => isFailure(kind));
+  const anyFails = worst.some(({ kind, route }) => isFailure(kind) || clientsLeave(route));
   const [below, failures, live] = await Promise.all([
     readBelow(sources, worst),
     anyFails ? readRequests(askFleet, 'error') : [],
@@ -69,12 +69,12 @@ export async function readProblems(sources: ProblemSources, scope: Scope | null)
     symptom,
     since,
     until,
-    cause: afterOverload(kind, overload, causeOf(kind, { ...sources, route, below })),
-    lastFailure: isFailure(kind) ? lastFailureOf(route, failures) : '',
+    cause: afterOverload(until, overload, causeOf({ kind, until }, { ...sources, route, below })),
+    lastFailure: lastFailureOf(kind, route, failures),
     changes: changesAt(since, route, sources),
   }));
   const unrouted = scope === null ? await readUnrouted(sources, [...routes.values()]) : [];
-  return [...problems, ...unrouted].toSorted((a, b) => problemKinds.indexOf(a.kind) - problemKinds.indexOf(b.kind));
+  return [...problems, ...unrouted].toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
 /** Requests that reach no route only show at their listener, as after the deletion of an Ingress. */
@@ -136,8 +136,10 @@ async function readRequests(askFleet: AskFleet, kind: FailureKind): Promise<Seen
   return answers.flatMap(({ value }) => value.requests).toSorted((a, b) => a.ageMs - b.ageMs);
 }
 
-function lastFailureOf({ unit, part }: TrafficStats, failures: readonly SeenRequest[]): string {
-  return failureText(failures.find(({ rule, pathIndex }) => rule === unit && String(pathIndex) === part));
+/** The failures include requests whose clients left a silent server. Those explain a delay, but not a failing route. */
+function lastFailureOf(kind: Problem['kind'], route: TrafficStats, failures: readonly SeenRequest[]): string {
+  const own = failures.filter(({ rule, pathIndex }) => rule === route.unit && String(pathIndex) === route.part);
+  return failureText(own.find(({ status }) => (status === 499 ? !isFailure(kind) && clientsLeave(route) : isFailure(kind))));
 }
 
 function failureText(last: SeenRequest | undefined): string {
@@ -167,4 +169,9 @@ function changesAt(since: number, route: TrafficStats, { units, changes }: Probl
 
 function isFailure(kind: Problem['kind']): boolean {
   return kind === 'failing' || kind === 'recovered';
+}
+
+/** Problems that have ended come after all current problems. */
+function rankOf({ kind, until }: Pick<Problem, 'kind' | 'until'>): number {
+  return problemKinds.indexOf(kind) + (until === null ? 0 : problemKinds.length);
 }

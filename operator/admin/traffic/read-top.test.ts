@@ -190,6 +190,18 @@ describe('top', () => {
     expect(await problems({ kind: 'service', name: 'cart' })).toMatchObject([expected]);
   });
 
+  it('calls a route recovered only after a success', async () => {
+    const { run, problems } = gateway();
+    run(1, (to) => call(to, { status: 503 }));
+    run(2, (to) => call(to, { pathIndex: 1 }));
+    const symptom = (text: string) => ({ kind: 'failing', symptom: expect.stringContaining(text) });
+    expect(await problems()).toMatchObject([{ ...symptom('no requests since'), until: about(120) }]);
+    run(1, (to) => call(to, { status: 404 }));
+    expect((await problems()).at(-1)).toMatchObject(symptom('no success since'));
+    run(1);
+    expect(await problems()).toMatchObject([{ kind: 'recovered' }]);
+  });
+
   it('groups the routes to one pipeline, and still reports an incident that is over', async () => {
     const { run, problems } = gateway();
     run(16, (to, count) => call(to, { status: 500, pathIndex: count % 2 }));

@@ -24,7 +24,7 @@ const refusing = { factor: 4, share: 0.2 };
 
 export function symptomsOf(route: TrafficStats): Symptom[] {
   const [failure, delay, refusal] = [
-    failing(route) ?? recovered(route),
+    failing(route) ?? failedEarlier(route),
     slowerThanUsual(route) ?? slow(route),
     refusingMore(route),
   ];
@@ -55,13 +55,17 @@ function failing(route: TrafficStats): Symptom | null {
   return { kind: 'failing', symptom, since, until: null, weight: current.failures };
 }
 
-function recovered({ history }: TrafficStats): Symptom | null {
+/** A route has only recovered once a request has succeeded. Until then it stays `failing`, with the end of its failures. */
+function failedEarlier({ history }: TrafficStats): Symptom | null {
   const last = incident(history, ({ failures }) => failures > 0, history.length);
   if (last === null) return null;
   const failures = sumOf(last.points, 'failures');
   if (failures < minRequests) return null;
-  const symptom = `${amount(Math.round(failures))} requests failed`;
-  return { kind: 'recovered', symptom, since: last.since, until: last.until, weight: failures };
+  const later = history.filter(({ secondsAgo, requests }) => secondsAgo < last.until && requests > 0);
+  const hasRecovered = later.some(({ requests, errors }) => requests > errors);
+  const doubt = hasRecovered ? '' : ` (no ${later.length === 0 ? 'requests' : 'success'} since)`;
+  const symptom = `${amount(Math.round(failures))} requests failed${doubt}`;
+  return { kind: hasRecovered ? 'recovered' : 'failing', symptom, since: last.since, until: last.until, weight: failures };
 }
 
 function slowerThanUsual(route: TrafficStats): Symptom | null {

@@ -16,7 +16,7 @@ export interface Line {
 
 export const labelWidth = 11;
 const maxListed = 5;
-const styles = { failing: 'red', slower: 'yellow', refusing: 'yellow', slow: 'yellow', recovered: 'bold' } as const;
+const styles = { failing: 'red', failed: 'yellow', slower: 'yellow', refusing: 'yellow', slow: 'yellow', recovered: 'bold' } as const;
 
 /** `now` is in milliseconds since 1970. */
 export function summaryLines(page: TopPage, now: number): Line[] {
@@ -137,6 +137,7 @@ function meshLines({ mesh }: TopPage): string[] {
 
 function linesOf(problem: Problem, now: number): Line[] {
   const { kind, route, object, moreRoutes, symptom, cause, lastFailure, changes } = problem;
+  const label = kind === 'failing' && problem.until !== null ? 'failed' : kind;
   const whose = object === null ? '' : ` of ${titleOf(object)}`;
   const more = moreRoutes === 0 ? '' : ` and ${counted(moreRoutes, 'more route')}`;
   const details = [
@@ -146,7 +147,7 @@ function linesOf(problem: Problem, now: number): Line[] {
     ...(lastFailure === '' ? [] : [`last: ${lastFailure}`]),
   ];
   return [
-    labelled(kind.toUpperCase(), `${route}${whose}${more}`, styles[kind]),
+    labelled(label.toUpperCase(), `${route}${whose}${more}`, styles[label]),
     ...details.map((text) => labelled('', text)),
   ];
 }

@@ -45,6 +45,10 @@ export function refusalRate({ errorRate, failureRate }: Rate): number {
   return errorRate - failureRate < 1e-6 ? 0 : errorRate - failureRate;
 }
 
+export function refusalText(traffic: Traffic): string {
+  return `${share(refusalRate(traffic), traffic.rate)} ${traffic.isUnanswered ? 'unanswered' : 'refused'}`;
+}
+
 export function share(part: number, all: number): string {
   const percent = all === 0 ? 0 : Math.min(100, (100 * part) / all);
   if (percent > 0 && percent < 0.1) return '<0.1%';
@@ -62,7 +66,7 @@ export function toneOf(traffic: Rate | null): Tone {
 
 export function trafficText(traffic: Traffic | null): string {
   if (traffic === null) return 'no requests';
-  return `${rate(traffic.rate)}, ${failureShare(traffic)} failed, ${share(refusalRate(traffic), traffic.rate)} refused, P50 ${duration(traffic.p50)}, P99 ${duration(traffic.p99)}`;
+  return `${rate(traffic.rate)}, ${failureShare(traffic)} failed, ${refusalText(traffic)}, P50 ${duration(traffic.p50)}, P99 ${duration(traffic.p99)}`;
 }
 
 export function clock(ms: number): string {

@@ -196,7 +196,13 @@ function addEndpoints(
     return !current.includes(server) && !(isIP(host) !== 0 && namedPorts.has(port));
   };
   const used = busy.filter((row) => row.unit === pool && trafficOf(row, window) !== null).map(({ part }) => part);
-  for (const server of [...new Set([...used, ...current])].slice(0, consoleLimits.graphServersOfPool).toSorted()) {
+  // Calls are counted by address, so a named server would appear a second time, as idle.
+  const resolvedPorts = new Set(used.filter((one) => !current.includes(one)).map((one) => splitHostPort(one).port));
+  const others = current.filter((server) => {
+    const { host, port } = splitHostPort(server);
+    return isIP(host) !== 0 || !resolvedPorts.has(port);
+  });
+  for (const server of [...new Set([...used, ...others])].slice(0, consoleLimits.graphServersOfPool).toSorted()) {
     const node = nodeOf(context, statsId(pool, server));
     shape.add(pool, node !== null && isRemoved(server) ? { ...node, isRemoved: true } : node);
   }

@@ -1,6 +1,7 @@
 // The nodes of the traffic graph. A node has the same id as its stats: the name of a unit, or `UNIT#PART`.
 
-import type { Latency, Rates } from '#operator/admin/traffic/stats.ts';
+import type { TrafficStats } from '#operator/admin/traffic/stats.ts';
+import { clientsLeave } from '#operator/admin/traffic/symptoms.ts';
 import type { GraphNode, Traffic, WindowName } from '../api.ts';
 import { maySee, objectOf, type Route } from './catalogue.ts';
 import type { ViewContext } from './view-context.ts';
@@ -46,13 +47,14 @@ export function routeNode({ row: { id, hosts, path, methods, conditions, object 
 }
 
 export function trafficOf(
-  stats: { readonly rates: Rates; readonly latency: Latency | null } | null | undefined,
+  stats: (Pick<TrafficStats, 'rates' | 'latency'> & Partial<Pick<TrafficStats, 'codes'>>) | null | undefined,
   window: WindowName,
 ): Traffic | null {
   const rate = stats?.rates[windows[window]];
   if (rate === undefined || rate.requests === 0) return null;
   const { p50 = null, p99 = null } = stats?.latency ?? {};
-  return { rate: rate.requests, errorRate: rate.errors, failureRate: rate.failures, p50, p99 };
+  const isUnanswered = clientsLeave({ codes: stats?.codes ?? {} });
+  return { rate: rate.requests, errorRate: rate.errors, failureRate: rate.failures, p50, p99, ...(isUnanswered && { isUnanswered }) };
 }
 
 export function visibleRoutes({ catalogue, rights }: ViewContext): Route[] {

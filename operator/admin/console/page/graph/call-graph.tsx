@@ -14,7 +14,7 @@ export function CallGraphView({ rows }: { readonly rows: readonly CallRow[] }) {
   const ends = calls.flatMap(({ from, to }) => [from, to]);
   const nodes = [...new Set(ends)].map((id) => ({ id, width: 150, height: 46 }));
   const links = calls.map(({ from, to }) => ({ from, to, width: 100, height: 40 }));
-  const { boxes, lines, width, height } = useMemo(() => layOut(nodes, links, 64), [ends.join()]);
+  const { boxes, lines, width, height } = useMemo(() => layOut(nodes, links, { ranksep: 64 }), [ends.join()]);
   return (
     <Scroller title="Graph of calls">
       <div class="flow" style={{ width: `${width}px`, height: `${height}px` }}>

@@ -25,7 +25,7 @@ export function StatsLegend({ latency }: { readonly latency: string }) {
   return (
     <>
       Rate and {latency} · <span class="toned error">✕ failed (5xx)</span> ·{' '}
-      <span class="toned refused">⊘ refused (4xx)</span>
+      <span class="toned refused">⊘ refused (4xx) or unanswered</span>
     </>
   );
 }

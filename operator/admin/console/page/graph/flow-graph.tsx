@@ -3,18 +3,21 @@
 
 import { useMemo, useRef } from 'preact/hooks';
 import type { Flow, FlowStep, Rate } from '#operator/admin/console/api.ts';
-import { duration, failureShare, rate, refusalRate, share, toneOf } from '../format.ts';
+import { duration, failureShare, rate, refusalRate, refusalText, toneOf } from '../format.ts';
 import { Scroller } from '../parts/basics.tsx';
 import { useWidth } from '../parts/use-width.ts';
-import { arrowAtEnd, curveThrough, layOut, placeAt, type Box } from './layered-layout.ts';
+import { layOutFlow, sizeOf } from './flow-layout.ts';
+import { arrowAtEnd, curveThrough, placeAt, type Box } from './layered-layout.ts';
 
 /** In pixels. With more room, a drawing that is too wide scrolls. */
 const minDrawingWidth = 560;
+/** The left and right margins of `.flow` together. */
+const margins = 32;
 
 export function FlowGraph({ flow }: { readonly flow: Flow }) {
   const holder = useRef<HTMLDivElement>(null);
   const width = useWidth(holder);
-  return <div ref={holder}>{width < minDrawingWidth ? <FlowList flow={flow} /> : <FlowDrawing flow={flow} />}</div>;
+  return <div ref={holder}>{width < minDrawingWidth ? <FlowList flow={flow} /> : <FlowDrawing flow={flow} room={width - margins} />}</div>;
 }
 
 function FlowList({ flow }: { readonly flow: Flow }) {
@@ -27,9 +30,9 @@ function FlowList({ flow }: { readonly flow: Flow }) {
   );
 }
 
-function FlowDrawing({ flow }: { readonly flow: Flow }) {
+function FlowDrawing({ flow, room }: { readonly flow: Flow; readonly room: number }) {
   const shape = JSON.stringify([flow.steps.map((step) => [step.id, sizeOf(step)]), flow.links]);
-  const { boxes, lines, width, height } = useMemo(() => layOutFlow(flow), [shape]);
+  const { boxes, lines, width, height } = useMemo(() => layOutFlow(flow, room), [shape, room]);
   return (
     <Scroller title={`Flow of ${flow.title}`}>
       <div class="flow" style={{ width: `${width}px`, height: `${height}px` }}>
@@ -78,7 +81,7 @@ function Step({ step, box, flow }: { readonly step: FlowStep; readonly box: Box 
         <small>
           {rate(traffic.rate)}
           {refusalRate(traffic) > 0 ? (
-            <span class="toned refused">{` · ⊘ ${share(refusalRate(traffic), traffic.rate)} refused`}</span>
+            <span class="toned refused">{` · ⊘ ${refusalText(traffic)}`}</span>
           ) : (
             traffic.p99 !== null && ` · P99 ${duration(traffic.p99)}`
           )}
@@ -112,24 +115,3 @@ function outcomeOf({ id, traffic, pools }: FlowStep, { steps }: Flow): Rate | nu
   const calls = { rate: sum('rate'), errorRate: sum('errorRate'), failureRate: sum('failureRate') };
   return calls.rate > 0 && (traffic === null || calls.failureRate > traffic.failureRate) ? calls : traffic;
 }
-
-function layOutFlow({ steps, links }: Flow) {
-  const nodes = steps.map((step) => ({ id: step.id, ...sizeOf(step) }));
-  const lines = links.map((link) => {
-    const isJump = link.label !== '';
-    return { ...link, width: link.label.length * 6.5, height: isJump ? 16 : 0, weight: isJump ? 1 : 8 };
-  });
-  return layOut(nodes, lines, 36);
-}
-
-/** A step that shows its request gets a larger box, with two lines for that request. */
-function sizeOf({ type, request }: FlowStep): Pick<Box, 'width' | 'height'> {
-  return request === '' ? sizes[type] : { width: 196, height: 98 };
-}
-
-const sizes: Readonly<Record<FlowStep['type'], Pick<Box, 'width' | 'height'>>> = {
-  start: { width: 84, height: 32 },
-  end: { width: 84, height: 32 },
-  parallel: { width: 110, height: 42 },
-  filter: { width: 164, height: 66 },
-};

@@ -1,4 +1,4 @@
-// Lays out any directed graph from left to right, for the flows of pipelines and the calls of the mesh.
+// Lays out any directed graph in layers, for the flows of pipelines and the calls of the mesh.
 
 import { graphlib, layout } from '@dagrejs/dagre';
 
@@ -14,14 +14,23 @@ export interface Box extends Point {
 
 type Size = Pick<Box, 'width' | 'height'>;
 
+interface LayoutOptions {
+  /** Pixels between two layers. */
+  readonly ranksep: number;
+  /** From left to right, or from top to bottom. */
+  readonly rankdir?: 'LR' | 'TB';
+  /** Lists of nodes that keep their order within a layer. */
+  readonly order?: readonly (readonly string[])[];
+}
+
 /** The size of a link is that of its label. */
 export function layOut<Link extends Size & { readonly from: string; readonly to: string }>(
   nodes: readonly (Size & { readonly id: string })[],
   links: readonly Link[],
-  ranksep: number,
+  { ranksep, rankdir = 'LR', order = [] }: LayoutOptions,
 ) {
   const graph = new graphlib.Graph({ multigraph: true });
-  graph.setGraph({ rankdir: 'LR', ranksep, nodesep: 24, edgesep: 20, marginx: 2, marginy: 8 });
+  graph.setGraph({ rankdir, ranksep, nodesep: 24, edgesep: 20, marginx: 2, marginy: 8 });
   // The library keeps nodes in plain objects, so they get numbers instead of the names that users chose.
   const keys = new Map(nodes.map(({ id }, index) => [id, `n${index}`]));
   // The layout adds the positions to these objects.
@@ -34,7 +43,9 @@ export function layOut<Link extends Size & { readonly from: string; readonly to:
     graph.setEdge(source, target, line, `e${index}`);
     return [line];
   });
-  layout(graph);
+  const keyOf = (id = ''): string => keys.get(id) ?? '';
+  const constraints = order.flatMap((ids) => ids.slice(1).map((id, at) => ({ left: keyOf(ids[at]), right: keyOf(id) })));
+  layout(graph, { constraints });
   const { width = 0, height = 0 } = graph.graph() as Partial<Box>;
   return { boxes, lines, width, height };
 }

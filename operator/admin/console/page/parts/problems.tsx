@@ -7,7 +7,7 @@ import { linkTo, linkWith, objectLink } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 import { Badge, Card, ObjectLink, Prose } from './basics.tsx';
 
-const tones = { failing: 'error', slower: 'warning', refusing: 'refused', slow: 'warning', recovered: 'ok' } as const;
+const tones = { failing: 'error', failed: 'warning', slower: 'warning', refusing: 'refused', slow: 'warning', recovered: 'ok' } as const;
 /** How many problems the collapsed list shows. More would push the graph off the screen. */
 const maxOpen = 2;
 
@@ -114,7 +114,8 @@ function State({ text, object }: Trouble) {
 }
 
 function Problem({ problem, isOpen }: { readonly problem: ProblemRow; readonly isOpen: boolean }) {
-  const { id, kind, label, object, moreRoutes, symptom, cause, changes, lastFailure } = problem;
+  const { id, label, object, moreRoutes, symptom, cause, changes, lastFailure } = problem;
+  const kind = problem.kind === 'failing' && problem.until !== null ? 'failed' : problem.kind;
   return (
     <li>
       <Badge tone={tones[kind]}>{kind}</Badge>
@@ -137,7 +138,7 @@ function Problem({ problem, isOpen }: { readonly problem: ProblemRow; readonly i
             <strong>Changed at {clock(time)}:</strong> {what}
           </p>
         ))}
-        {isOpen && lastFailure !== '' && <p class="muted">Last: {lastFailure}</p>}
+        {lastFailure !== '' && (<p><strong>Last error:</strong> <Prose text={lastFailure} /></p>)}
       </div>
     </li>
   );

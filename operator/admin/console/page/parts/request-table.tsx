@@ -16,9 +16,12 @@ export function RequestTable({ title, rows }: { readonly title: string; readonly
     {
       title: 'Request',
       cell: (row) => (
+<>
         <button type="button" class="plain request mono" onClick={() => setOpened(row)}>
           {requestLine(row)}
         </button>
+{row.rewrittenPath !== undefined && <div class="muted">rewritten to <span class="mono">{row.rewrittenPath}</span></div>}
+</>
       ),
     },
     { title: 'Outcome', phone: 'below', cell: (row) => <Outcome row={row} /> },
@@ -93,6 +96,7 @@ function RequestDialog({ row, onClose }: { readonly row: RequestRow; readonly on
           ['Proxy', row.proxy],
           ['Object', object === null ? '' : <ObjectLink object={object} />],
           ['Pipeline', row.pipeline],
+          ['Rewritten path', row.rewrittenPath ?? ''],
           ['Filters', lines(row.steps.map(stepText))],
           ['Attempts', lines(row.attempts.map(attemptText))],
           ['Trace ID', row.traceId],

@@ -1,5 +1,5 @@
 import type { RouteListing, RouteRow } from '#operator/admin/console/api.ts';
-import { duration, failureShare, rate, refusalRate, share, toneOf } from '../format.ts';
+import { duration, failureShare, rate, refusalRate, refusalText, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
 import { Badge, ObjectLink } from './basics.tsx';
 import { Table, type Column } from './table.tsx';
@@ -59,7 +59,7 @@ function healthOf({ backend, traffic, caveat }: RouteRow, isComplete: boolean) {
   if (traffic === null) return <Badge tone="idle">{isComplete ? 'idle' : 'unknown'}</Badge>;
   if (toneOf(traffic) !== 'ok') return <Badge tone={toneOf(traffic)}>{failureShare(traffic)} failed</Badge>;
   if (refusalRate(traffic) >= notableRefusals * traffic.rate)
-    return <Badge tone="refused">{share(refusalRate(traffic), traffic.rate)} refused</Badge>;
+    return <Badge tone={traffic.isUnanswered ? 'warning' : 'refused'}>{refusalText(traffic)}</Badge>;
   if (caveat !== '') return <Badge tone="warning">degraded</Badge>;
   return isComplete ? <Badge tone="ok">healthy</Badge> : <Badge tone="idle">partly known</Badge>;
 }
@@ -68,7 +68,7 @@ function healthOf({ backend, traffic, caveat }: RouteRow, isComplete: boolean) {
 export function Names({ names, none }: { readonly names: readonly string[]; readonly none: string }) {
   if (names.length === 0) return <span class="muted">{none}</span>;
   return (
-    <span title={names.join('\n')}>
+    <span class="names" title={names.join('\n')}>
       {names.slice(0, 3).join(', ')} {names.length > 3 && <span class="muted">and {names.length - 3} more</span>}
     </span>
   );
