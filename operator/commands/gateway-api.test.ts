@@ -128,11 +128,11 @@ describe('commands and the Gateway API', () => {
     expect((await explained('lost.test/', route('lost', 'ourz'))).out).toContain('default/ourz');
   });
 
-  it('explain does not promise the target of a rule with filters', async () => {
+  it('explain prints the path after the filters of a rule', async () => {
     const filters = [{ type: 'URLRewrite', urlRewrite: { path: { type: 'ReplaceFullPath', replaceFullPath: '/b' } } }];
     const rules = [{ filters, backendRefs: [{ name: 'web', port: 80 }] }];
     const rewriting = object('HTTPRoute', 'new', { ...route('new', 'ours').spec, rules });
-    expect((await explained('new.test/a', rewriting)).out).toContain('/a, unless the filters of the rule change');
+    expect((await explained('new.test/a', rewriting)).out).toContain('asks for  /b\n');
   });
 
   it("explain finds a Gateway with its own address by its listener's port", () => {

@@ -17,8 +17,11 @@ import { originsOf } from './origins.ts';
 import type { WhyStep } from './types.ts';
 
 type Units = ReadonlyMap<string, CompiledUnit>;
-/** `of` names the unit whose objects the step belongs to, if that is not `unit`. */
-type Step = Omit<WhyStep, 'objects' | 'details'> & { readonly of?: string; readonly details?: readonly string[] };
+/** `of` names the units whose objects the step belongs to, if they are not just `unit`. */
+type Step = Omit<WhyStep, 'objects' | 'details'> & {
+  readonly of?: string | readonly string[];
+  readonly details?: readonly string[];
+};
 
 export function stepsOf(answer: ListenerAnswer, units: Units): WhyStep[] {
   const listener = answer.listener ?? '';
@@ -28,7 +31,7 @@ export function stepsOf(answer: ListenerAnswer, units: Units): WhyStep[] {
     ...afterListener(answer, units),
   ];
   return steps.flatMap(({ of, details = [], ...rest }) => {
-    const step = { ...rest, details, objects: originsOf(units, [of ?? rest.unit]) };
+    const step = { ...rest, details, objects: originsOf(units, [of ?? rest.unit].flat()) };
     return step.layer === 'upstream' ? [step, ...settingSteps(step, units)] : [step];
   });
 }
@@ -87,12 +90,11 @@ function afterListener(answer: ListenerAnswer, units: Units): Step[] {
     return [...before, { layer: 'route', unit: '', of: owner, isOk: false, text: summaryOf(answer, units) }];
   const taken = answer.routes.find(({ verdict }) => verdict === 'selected');
   const text = `Path ${path ?? 0}${taken === undefined ? '' : ` (${taken.match})`} ${taken?.reason ?? 'takes the request'}.`;
-  const details = pipeline?.callsByStepsOnly === true ? [] : [`sent on as ${answer.target ?? ''}`];
-  const route: Step = { layer: 'route', unit: rule, isOk: true, text, details };
+  const route: Step = { layer: 'route', unit: rule, isOk: true, text };
   if (status !== null && status < 400) return [...before, { ...route, details: ['redirected to HTTPS'] }];
   if (status === null && pipeline !== null) return [...before, route, ...pipelineSteps(answer, pipeline)];
   const missing = 'The pipeline is missing or invalid, so the route answers 503.';
-  return [...before, { ...route, details: [] }, { layer: 'pipeline', unit: '', of: rule, isOk: false, text: missing }];
+  return [...before, route, { layer: 'pipeline', unit: '', of: rule, isOk: false, text: missing }];
 }
 
 function certificateSteps({ certificate }: ListenerAnswer, owner: string): Step[] {
@@ -116,6 +118,15 @@ function pipelineSteps(
       return { layer: 'pipeline', unit, isOk: true, text: `Attached filters run ${when} the pipeline.`, details };
     });
   const end = flow.length - after.length;
+  const sent: Step = {
+    layer: 'path',
+    unit: '',
+    // Each of these units may have contributed to the path.
+    of: [name, answer.rule ?? '', answer.before ?? '', ...through],
+    isOk: true,
+    text: 'After all rewrites, the gateway asks for:',
+    details: sentTexts(answer),
+  };
   return [
     ...around(answer.before, 'before'),
     ...attached(through, 0, 'before'),
@@ -126,6 +137,7 @@ function pipelineSteps(
       text: 'The pipeline runs its filters.',
       details: flow.slice(through.length, end),
     },
+    ...(sent.details?.length ? [sent] : []),
     ...(answer.functions ?? []).map((call): Step => {
       return { layer: 'function', unit: name, isOk: !call.stopped, text: `The function ${callText(call)}.` };
     }),
@@ -143,6 +155,15 @@ function upstreamStep({ name, title, servers, addresses, usable, share }: Explai
   const lacking = waits ? 'no ready instance, so requests wait for one' : 'no ready server, so it answers 503';
   const text = `The pool ${title} ${share === undefined ? '' : `${shareText(share)} and `}${usable ? 'selects one of its servers' : `has ${lacking}`}.`;
   return { layer: 'upstream', unit: name, isOk: usable || waits, text, details: [...servers, ...addresses] };
+}
+
+/** The paths that servers get. The nodes of the flow are only named if the paths differ. */
+export function sentTexts({ pipeline, functions = [], sent = [] }: ListenerAnswer): string[] {
+  if (pipeline === null || pipeline.upstreams.length + functions.length === 0) return [];
+  const byText = Map.groupBy(sent, ({ target, reason }) => target ?? `an unknown path, because ${reason}`);
+  return [...byText].map(([text, calls]) =>
+    byText.size === 1 ? text : `${text} (by ${calls.map(({ node }) => node).join(', ')})`,
+  );
 }
 
 export function shareText(share: number): string {

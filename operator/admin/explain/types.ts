@@ -29,7 +29,16 @@ export interface WhyQuestion {
 
 /** One step of the request. Its texts mention only its own objects. */
 export interface WhyStep {
-  readonly layer: 'listener' | 'certificate' | 'host' | 'route' | 'pipeline' | 'function' | 'upstream' | 'settings';
+  readonly layer:
+    | 'listener'
+    | 'certificate'
+    | 'host'
+    | 'route'
+    | 'pipeline'
+    | 'path'
+    | 'function'
+    | 'upstream'
+    | 'settings';
   /** Empty if there is no such unit, which is why the request ends here. */
   readonly unit: string;
   /** Empty for the listener and for an unknown host. Those steps mention no object, so anyone may see them. */

@@ -139,7 +139,9 @@ async function readRequests(askFleet: AskFleet, kind: FailureKind): Promise<Seen
 /** The failures include requests whose clients left a silent server. Those explain a delay, but not a failing route. */
 function lastFailureOf(kind: Problem['kind'], route: TrafficStats, failures: readonly SeenRequest[]): string {
   const own = failures.filter(({ rule, pathIndex }) => rule === route.unit && String(pathIndex) === route.part);
-  return failureText(own.find(({ status }) => (status === 499 ? !isFailure(kind) && clientsLeave(route) : isFailure(kind))));
+  return failureText(
+    own.find(({ status }) => (status === 499 ? !isFailure(kind) && clientsLeave(route) : isFailure(kind))),
+  );
 }
 
 function failureText(last: SeenRequest | undefined): string {

@@ -65,7 +65,13 @@ function failedEarlier({ history }: TrafficStats): Symptom | null {
   const hasRecovered = later.some(({ requests, errors }) => requests > errors);
   const doubt = hasRecovered ? '' : ` (no ${later.length === 0 ? 'requests' : 'success'} since)`;
   const symptom = `${amount(Math.round(failures))} requests failed${doubt}`;
-  return { kind: hasRecovered ? 'recovered' : 'failing', symptom, since: last.since, until: last.until, weight: failures };
+  return {
+    kind: hasRecovered ? 'recovered' : 'failing',
+    symptom,
+    since: last.since,
+    until: last.until,
+    weight: failures,
+  };
 }
 
 function slowerThanUsual(route: TrafficStats): Symptom | null {

@@ -3,7 +3,7 @@
 // is injected because the operator does not depend on the proxy. Without a port, every listener is queried.
 
 import { z } from 'zod';
-import { shareText } from '#operator/admin/explain/steps.ts';
+import { sentTexts, shareText } from '#operator/admin/explain/steps.ts';
 import { assumingChart } from '#operator/dialects/gateway-api/compile/options.ts';
 import { sliceOf } from '#operator/features/mesh/instances/instances.ts';
 import { instanceReport } from '#proxy/common/contract/sidecar.ts';
@@ -42,7 +42,7 @@ import type { Terminal } from '../terminal.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { assumedNotes, withAssumedObjects } from '../input/repository/assumed.ts';
 import { assumedPods } from '#operator/features/mesh/explain-interception.ts';
-import { scopeOfUnit, isSidecarEndpoints } from '#proxy/common/contract/units/names.ts';
+import { isSidecarEndpoints } from '#proxy/common/contract/units/names.ts';
 import { controlPlaneTrouble, troubleLines } from '../input/control-plane.ts';
 
 export const explainFields = {
@@ -193,7 +193,7 @@ function formatAnswer(answer: Answer, method: string, now: number): string {
     ['rule', answer.rule === null ? null : `${answer.rule}${answer.path === null ? '' : `, path ${answer.path}`}`],
     ['pipeline', pipeline === null ? null : through.join(' → ')],
     ['filters', pipeline === null ? null : pipeline.flow.join(' → ')],
-    ['asks for', pipeline === null || pipeline.upstreams.length + functions.length === 0 ? null : targetText(answer)],
+    ...sentTexts(answer).map((text) => ['asks for', text] as const),
     ...functions.map((call) => ['function', callText(call)] as const),
     ...(pipeline?.upstreams ?? []).map(
       (one) =>
@@ -221,20 +221,6 @@ function settingLines({ settings, pipeline }: Answer): string[] {
       own.map(({ field, value, from }) => `${field}: ${value} (${titleOf(from)})`),
     ),
   );
-}
-
-/** Filters do not run here. An Ingress has filters besides its Proxy only if annotations add them. */
-function targetText({ pipeline, target }: Answer): string | null {
-  if (pipeline?.callsByStepsOnly === true) return null;
-  const filteredKind = pipeline !== null && pipeline.flow.length > 1 ? scopeOfUnit(pipeline.name) : '';
-  const filtered = filteredKind === 'Ingress';
-  if (filteredKind === 'FunctionSpec') {
-    return `${target}, unless the filters before the function change or refuse the request`;
-  }
-  if (filteredKind === 'HTTPRoute' || filteredKind === 'GRPCRoute') {
-    return `${target}, unless the filters of the rule change or refuse the request`;
-  }
-  return filtered ? `${target}, unless its annotations rewrite, redirect or refuse the request` : target;
 }
 
 function liveLines({ live, pipeline, rejected = [] }: Answer, now: number): string[] {

@@ -16,7 +16,14 @@ export interface Line {
 
 export const labelWidth = 11;
 const maxListed = 5;
-const styles = { failing: 'red', failed: 'yellow', slower: 'yellow', refusing: 'yellow', slow: 'yellow', recovered: 'bold' } as const;
+const styles = {
+  failing: 'red',
+  failed: 'yellow',
+  slower: 'yellow',
+  refusing: 'yellow',
+  slow: 'yellow',
+  recovered: 'bold',
+} as const;
 
 /** `now` is in milliseconds since 1970. */
 export function summaryLines(page: TopPage, now: number): Line[] {

@@ -60,7 +60,9 @@ export const corsAdaptor = defineFilter({
 /** The Gateway API has other names for the fields. */
 function settingsOf({ id, name }: FilterScope): CorsSettings {
   const field = (what: string): string =>
-    scopeOfUnit(id) === 'HTTPRoute' ? `\`allow${what}\` of the route's CORS filter` : `\`allowed${what}\` of filter ${name}`;
+    scopeOfUnit(id) === 'HTTPRoute'
+      ? `\`allow${what}\` of the route's CORS filter`
+      : `\`allowed${what}\` of filter ${name}`;
   return { origin: field('Origins'), method: field('Methods'), header: field('Headers') };
 }
 

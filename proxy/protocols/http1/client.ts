@@ -256,7 +256,9 @@ export class ClientConnection implements WriteOwner {
         this.complete(exchange, at === data.length);
       } else if (event === parseEvent.failed) {
         const isTlsAlert = !exchange.headSeen && data[0] === 0x15 && data[1] === 0x03;
-        const detail = isTlsAlert ? this.withTlsHint('the server answered plain HTTP with a TLS alert') : parser.failText;
+        const detail = isTlsAlert
+          ? this.withTlsHint('the server answered plain HTTP with a TLS alert')
+          : parser.failText;
         exchange.fail(new ProxyError('UpstreamProtocol', detail));
       } else {
         if (parser.isTunnel && at < data.length) {

@@ -69,7 +69,9 @@ export class Http2ClientConnection implements ConnectionRole {
     this.owner = owner;
     this.scheme = scheme;
     const problem = 'connection closed before SETTINGS';
-    this.cause = new ProxyError('UpstreamReset', scheme === 'http' ? perhapsTlsPort(problem) : problem, { retry: 'unsent' });
+    this.cause = new ProxyError('UpstreamReset', scheme === 'http' ? perhapsTlsPort(problem) : problem, {
+      retry: 'unsent',
+    });
   }
 
   /**

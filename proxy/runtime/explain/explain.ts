@@ -46,6 +46,7 @@ import { considerRoutes, maxLines, refusalTexts } from './explain-routes.ts';
 import { isAcmeChallenge } from '#proxy/runtime/request/acme-challenges.ts';
 import { configuredServers } from '#proxy/upstream/connections/endpoint-servers.ts';
 import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
+import { sentTargets } from './sent-targets.ts';
 import { poolShares } from './pool-shares.ts';
 
 /** `query` is the query of the page, `portOffset` the number that the proxy adds to all ports. */
@@ -118,7 +119,16 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   }
   const certifier = hostOwnerOf(table, head.authority);
   const competing = new Set([owner, solved ? owner : (table.choose(head.authority) ?? owner), ...sharing]);
-  const explanation = explained({ ...asked, owner, certifier, competing: [...competing], match, refusal });
+  const listenerPipelines = filters?.content.listenerFilters?.pipelines ?? [];
+  const explanation = explained({
+    ...asked,
+    listenerPipelines,
+    owner,
+    certifier,
+    competing: [...competing],
+    match,
+    refusal,
+  });
   return filters === null ? explanation : withListenerFilters(units, explanation, filters);
 }
 
@@ -182,6 +192,7 @@ interface Found {
   readonly units: Units;
   readonly routers: readonly Router[];
   readonly listener: string;
+  readonly listenerPipelines: readonly string[];
   readonly head: RequestHead;
   readonly ip: string;
   readonly owner: Router;
@@ -216,6 +227,7 @@ function explained(found: Found): Explanation {
     before: owner.content.before,
     after: owner.content.after,
     target,
+    sent: target === null ? [] : sentTargets({ ...found, shares }, target),
     ...considerRoutes({ ...found, rule: (name) => contentOf(units.get(name), 'rule'), slot: slotOf(units) }),
     others: someOf(rivals.map(losing), maxLines),
     rivals: rivals.slice(0, maxLines),

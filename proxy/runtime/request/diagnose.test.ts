@@ -12,7 +12,14 @@ it.each([
   ['before a server was chosen', { endpoint: '' }, null, undefined],
   ['after the server has responded', { error: null, status: 200 }, null, undefined],
 ])('judges the server of a client that leaves %s', (_, changes, body, code) => {
-  const call = { upstream: 'a', title: 'a', endpoint: 'a:80', status: 0, durationMs: 3000, error: 'ClientAbort' as const };
+  const call = {
+    upstream: 'a',
+    title: 'a',
+    endpoint: 'a:80',
+    status: 0,
+    durationMs: 3000,
+    error: 'ClientAbort' as const,
+  };
   const record: Partial<RequestRecord> = { status: 499, bytesIn: 200, upstreams: [{ ...call, ...changes }] };
   const sent = { exchange: { body } as Exchange, target: '/' };
   expect(diagnose(record as RequestRecord, {} as Context, sent)?.code).toBe(code);

@@ -48,7 +48,9 @@ function passesIn(headers: HeaderList | null): number {
 
 /** Whether a client follows the response with the same method. A form may well redirect its POST to its own page. */
 function repeatsRequest({ status, method }: RequestRecord): boolean {
-  return status === 307 || status === 308 || (status >= 301 && status <= 303 && (method === 'GET' || method === 'HEAD'));
+  return (
+    status === 307 || status === 308 || (status >= 301 && status <= 303 && (method === 'GET' || method === 'HEAD'))
+  );
 }
 
 function redirectLoop(record: RequestRecord, ctx: Context, target: string): Diagnosis | null {

@@ -50,8 +50,7 @@ export function redacted(record: RequestRecord): Redacted {
     durationMs: record.durationMs,
     bytesIn: record.bytesIn,
     bytesOut: record.bytesOut,
-    failure:
-      kind === null ? null : { kind, layer: layerOf(record), code: codeOf(record), detail: detailOf(record) },
+    failure: kind === null ? null : { kind, layer: layerOf(record), code: codeOf(record), detail: detailOf(record) },
     steps: stepsOf(record),
     attempts: record.upstreams.slice(-maxAttempts).map(({ upstream, endpoint, status, durationMs, error }) => ({
       upstream,

@@ -38,7 +38,9 @@ beforeAll(async () => {
   const { certificate: cert, key } = testAuthority('ca').server('a.test');
   const tls = await listen(createTlsServer({ cert, key }));
   const alert = Buffer.from('15030300020250', 'hex');
-  const java = await listen(createTcpServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(alert))));
+  const java = await listen(
+    createTcpServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(alert))),
+  );
   const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${app}` }] }] };
   const annotations = {
     'nginx.ingress.kubernetes.io/enable-cors': 'true',
@@ -49,7 +51,10 @@ beforeAll(async () => {
   const routes = ['cors', 'app', 'tls', 'h2c', 'alert', 'loop'].map((name) => route(`/${name}/`, name));
   const text = manifest(
     server('web', own, [...routes, route('/again/', 'loop', { rewriteTarget: '/' })]),
-    pipeline('cors', [{ name: 'cors', kind: 'CORSAdaptor', allowedOrigins: [shop], allowedMethods: ['GET', 'PUT'] }, proxy]),
+    pipeline('cors', [
+      { name: 'cors', kind: 'CORSAdaptor', allowedOrigins: [shop], allowedMethods: ['GET', 'PUT'] },
+      proxy,
+    ]),
     proxying('app', app),
     proxying('tls', tls),
     proxying('h2c', tls, { protocol: 'http2' }),
@@ -157,6 +162,9 @@ it('takes a redirect to HTTPS for no loop', async () => {
 
 it('names a pool that leads back to the gateway, and leaves deliberate passes alone', async () => {
   expect(await send('own', `GET ${'/again'.repeat(25)}/app`)).toMatchObject({ status: 200, ...silent });
-  expect(await send('own', 'GET /again/again/app', 'X-Status: 500')).toMatchObject({ status: 500, failure: { code: '' } });
+  expect(await send('own', 'GET /again/again/app', 'X-Status: 500')).toMatchObject({
+    status: 500,
+    failure: { code: '' },
+  });
   expect(await send('own', 'GET /loop')).toMatchObject({ status: 431, failure: { code: 'ForwardingLoop' } });
 });

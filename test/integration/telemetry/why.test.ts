@@ -110,6 +110,7 @@ describe('explanations', () => {
       ['host', 'web'],
       ['route', 'web'],
       ['pipeline', 'shop'],
+      ['path', 'shop,web'],
       ['upstream', 'shop'],
     ]);
     expect(answer?.routes).toMatchObject([

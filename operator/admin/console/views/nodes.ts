@@ -54,7 +54,14 @@ export function trafficOf(
   if (rate === undefined || rate.requests === 0) return null;
   const { p50 = null, p99 = null } = stats?.latency ?? {};
   const isUnanswered = clientsLeave({ codes: stats?.codes ?? {} });
-  return { rate: rate.requests, errorRate: rate.errors, failureRate: rate.failures, p50, p99, ...(isUnanswered && { isUnanswered }) };
+  return {
+    rate: rate.requests,
+    errorRate: rate.errors,
+    failureRate: rate.failures,
+    p50,
+    p99,
+    ...(isUnanswered && { isUnanswered }),
+  };
 }
 
 export function visibleRoutes({ catalogue, rights }: ViewContext): Route[] {

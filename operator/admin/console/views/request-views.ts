@@ -116,7 +116,11 @@ function rowOf({ rights, catalogue }: ViewContext, request: ShownRequest): Reque
     pipeline: pipeline === undefined ? '' : pipelineLabel(pipeline),
     server: seesPipeline ? (request.attempts.at(-1)?.endpoint ?? '') : '',
     traceId,
-    ...(seesPipeline && { rewrittenPath: request.rewrittenPath, consumer: request.consumer, operationId: request.operationId }),
+    ...(seesPipeline && {
+      rewrittenPath: request.rewrittenPath,
+      consumer: request.consumer,
+      operationId: request.operationId,
+    }),
     failure: failure && {
       layer: failure.layer,
       code: failure.code,

@@ -44,6 +44,14 @@ export interface ExplainedPipeline {
   readonly upstreams: readonly ExplainedUpstream[];
 }
 
+/** The path and query that a server gets from one node of the flow. */
+export interface SentTarget {
+  readonly node: string;
+  /** Null if it cannot be predicted, in which case `reason` says why. */
+  readonly target: string | null;
+  readonly reason?: string;
+}
+
 export interface ExplainedCertificate {
   /** The certificate's unit; null if the proxy generated the certificate because the port has none. */
   readonly name: string | null;
@@ -92,8 +100,10 @@ export interface Explanation {
   readonly pipeline: ExplainedPipeline | null;
   readonly before: string | null;
   readonly after: string | null;
-  /** The request target that would be sent upstream. */
+  /** The request target after the route's own rewrite. */
   readonly target: string | null;
+  /** What servers get after the filters. It leaves out the calls of steps. */
+  readonly sent?: readonly SentTarget[];
   /** The owner's paths up to the one that takes the request, each with its verdict. */
   readonly considered: readonly string[];
   /** The same as structured data, including later paths. If there are too many, only the closest matches are listed. */

@@ -17,7 +17,11 @@ const margins = 32;
 export function FlowGraph({ flow }: { readonly flow: Flow }) {
   const holder = useRef<HTMLDivElement>(null);
   const width = useWidth(holder);
-  return <div ref={holder}>{width < minDrawingWidth ? <FlowList flow={flow} /> : <FlowDrawing flow={flow} room={width - margins} />}</div>;
+  return (
+    <div ref={holder}>
+      {width < minDrawingWidth ? <FlowList flow={flow} /> : <FlowDrawing flow={flow} room={width - margins} />}
+    </div>
+  );
 }
 
 function FlowList({ flow }: { readonly flow: Flow }) {

@@ -44,7 +44,9 @@ export function layOut<Link extends Size & { readonly from: string; readonly to:
     return [line];
   });
   const keyOf = (id = ''): string => keys.get(id) ?? '';
-  const constraints = order.flatMap((ids) => ids.slice(1).map((id, at) => ({ left: keyOf(ids[at]), right: keyOf(id) })));
+  const constraints = order.flatMap((ids) =>
+    ids.slice(1).map((id, at) => ({ left: keyOf(ids[at]), right: keyOf(id) })),
+  );
   layout(graph, { constraints });
   const { width = 0, height = 0 } = graph.graph() as Partial<Box>;
   return { boxes, lines, width, height };

@@ -7,7 +7,14 @@ import { linkTo, linkWith, objectLink } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 import { Badge, Card, ObjectLink, Prose } from './basics.tsx';
 
-const tones = { failing: 'error', failed: 'warning', slower: 'warning', refusing: 'refused', slow: 'warning', recovered: 'ok' } as const;
+const tones = {
+  failing: 'error',
+  failed: 'warning',
+  slower: 'warning',
+  refusing: 'refused',
+  slow: 'warning',
+  recovered: 'ok',
+} as const;
 /** How many problems the collapsed list shows. More would push the graph off the screen. */
 const maxOpen = 2;
 
@@ -138,7 +145,11 @@ function Problem({ problem, isOpen }: { readonly problem: ProblemRow; readonly i
             <strong>Changed at {clock(time)}:</strong> {what}
           </p>
         ))}
-        {lastFailure !== '' && (<p><strong>Last error:</strong> <Prose text={lastFailure} /></p>)}
+        {lastFailure !== '' && (
+          <p>
+            <strong>Last error:</strong> <Prose text={lastFailure} />
+          </p>
+        )}
       </div>
     </li>
   );

@@ -16,12 +16,16 @@ export function RequestTable({ title, rows }: { readonly title: string; readonly
     {
       title: 'Request',
       cell: (row) => (
-<>
-        <button type="button" class="plain request mono" onClick={() => setOpened(row)}>
-          {requestLine(row)}
-        </button>
-{row.rewrittenPath !== undefined && <div class="muted">rewritten to <span class="mono">{row.rewrittenPath}</span></div>}
-</>
+        <>
+          <button type="button" class="plain request mono" onClick={() => setOpened(row)}>
+            {requestLine(row)}
+          </button>
+          {row.rewrittenPath !== undefined && (
+            <div class="muted">
+              rewritten to <span class="mono">{row.rewrittenPath}</span>
+            </div>
+          )}
+        </>
       ),
     },
     { title: 'Outcome', phone: 'below', cell: (row) => <Outcome row={row} /> },
