@@ -49,6 +49,9 @@ export function flowOf(
         const pools = Object.values(filter?.upstreams ?? {}).flatMap((upstream) =>
           poolOf(context, upstream, trafficOf(upstream)),
         );
+        const traffic = trafficOf(statsId(name, statsNames.get(node) ?? label));
+        // A filter counts results, so only the statuses of its pools tell a refusal from a missing response.
+        const isUnanswered = pools.some((pool) => pool.traffic?.isUnanswered);
         steps.push({
           id,
           type: 'filter',
@@ -58,7 +61,7 @@ export function flowOf(
           request:
             requestOf(node) || summaryPhrases(filterSchemas.get(filter?.kind ?? ''), filter?.spec ?? {}).join(', '),
           pools,
-          traffic: trafficOf(statsId(name, statsNames.get(node) ?? label)),
+traffic: traffic !== null && isUnanswered ? { ...traffic, isUnanswered } : traffic,
         });
         links.push({ from: id, to: next, label: '' });
       } else {

@@ -53,7 +53,10 @@ export function trafficOf(
   const rate = stats?.rates[windows[window]];
   if (rate === undefined || rate.requests === 0) return null;
   const { p50 = null, p99 = null } = stats?.latency ?? {};
-  const isUnanswered = clientsLeave({ codes: stats?.codes ?? {} });
+  const codes = stats?.codes ?? {};
+  // Pools and servers count a call without a response under the code 0, and never under 499.
+  const lacksResponses = '0' in codes && rate.errors > rate.failures && !Object.keys(codes).some((code) => code.startsWith('4'));
+  const isUnanswered = lacksResponses || clientsLeave({ codes });
   return {
     rate: rate.requests,
     errorRate: rate.errors,

@@ -31,5 +31,5 @@ const sizes: Readonly<Record<FlowStep['type'], Pick<Box, 'width' | 'height'>>> =
   start: { width: 84, height: 32 },
   end: { width: 84, height: 32 },
   parallel: { width: 110, height: 42 },
-  filter: { width: 164, height: 66 },
+  filter: { width: 176, height: 66 },
 };

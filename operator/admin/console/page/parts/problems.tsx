@@ -45,6 +45,7 @@ export function Problems({
   // If the problems could not be read, an empty list would wrongly suggest that there are none.
   if (fault !== null) warnings.push({ link: linkTo('failures'), text: 'The routes could not be examined' });
   if (entries.length + warnings.length === 0) return null;
+  const hasDetails = !states.every(isNew) || problems.some((problem) => problem.changes.length > 1);
   const more = entries.length > maxOpen ? plural(entries.length - maxOpen, 'more problem') : 'details';
   const aside = (
     <div class="row">
@@ -54,7 +55,7 @@ export function Problems({
         </a>
       ))}
       {entries.length > 0 && <a href={linkTo('failures', { kind: 'error' })}>Failed requests</a>}
-      {(problems.length > 0 || entries.length > maxOpen) && (
+      {(isOpen || hasDetails || entries.length > maxOpen) && (
         <button type="button" class="plain" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           {isOpen ? 'Show less' : `Show ${more}`}
         </button>

@@ -1,7 +1,7 @@
 import type { RouteListing, RouteRow } from '#operator/admin/console/api.ts';
 import { duration, failureShare, rate, refusalRate, refusalText, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
-import { Badge, ObjectLink } from './basics.tsx';
+import { Badge, ObjectLink, Wrapping } from './basics.tsx';
 import { Table, type Column } from './table.tsx';
 
 const columns: readonly Column<RouteRow>[] = [
@@ -68,8 +68,8 @@ function healthOf({ backend, traffic, caveat }: RouteRow, isComplete: boolean) {
 export function Names({ names, none }: { readonly names: readonly string[]; readonly none: string }) {
   if (names.length === 0) return <span class="muted">{none}</span>;
   return (
-    <span class="names" title={names.join('\n')}>
-      {names.slice(0, 3).join(', ')} {names.length > 3 && <span class="muted">and {names.length - 3} more</span>}
+    <span title={names.join('\n')}>
+      <Wrapping text={names.slice(0, 3).join(', ')} /> {names.length > 3 && <span class="muted">and {names.length - 3} more</span>}
     </span>
   );
 }

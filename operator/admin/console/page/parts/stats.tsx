@@ -8,7 +8,7 @@ import { Chart, type Line, type Mark } from './chart.tsx';
 
 const rateLines: readonly Line<HistoryPoint>[] = [
   { label: 'All', color: 'accent', of: (point) => point.rate },
-  { label: 'Refused', color: 'refused', of: refusalRate },
+  { label: '4xx', color: 'refused', of: refusalRate },
   { label: 'Failed', color: 'error', of: (point) => point.failureRate },
 ];
 const meanLines: readonly Line<HistoryPoint>[] = [{ label: 'Mean', color: 'accent', of: (point) => point.meanMs }];

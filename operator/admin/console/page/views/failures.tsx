@@ -1,7 +1,7 @@
 import type { Coverage } from '#operator/admin/console/api-parts.ts';
 import type { RequestRow } from '#operator/admin/console/api.ts';
 import { clock, plural } from '../format.ts';
-import { Card, CoverageNotice, Empty, Heading, Loaded, StatusCode } from '../parts/basics.tsx';
+import { Card, CoverageNotice, Empty, Heading, Loaded, StatusCode, Wrapping } from '../parts/basics.tsx';
 import { Choices, Search } from '../parts/controls.tsx';
 import { Outcome, RequestTable } from '../parts/request-table.tsx';
 import { Table, type Column } from '../parts/table.tsx';
@@ -62,7 +62,7 @@ const groupColumns: readonly Column<FailureGroup>[] = [
     title: 'Path',
     cell: ({ key, place }) => (
       <a class="mono" href={linkWith({ group: key })}>
-        {place || 'unreadable request'}
+        <Wrapping text={place || 'unreadable request'} />
       </a>
     ),
   },
