@@ -5,6 +5,7 @@ export const diagnoses = {
   CorsRefused: { kind: 'refusal', layer: 'pipeline' },
   RedirectLoop: { kind: 'error', layer: 'upstream' },
   ForwardingLoop: { kind: 'error', layer: 'upstream' },
+  TlsExpected: { kind: 'error', layer: 'upstream' },
   Unanswered: { kind: 'error', layer: 'upstream' },
 } as const;
 
@@ -13,3 +14,9 @@ export interface Diagnosis {
   /** The console shows this text without masking, so it must not quote a query or a credential. */
   readonly detail: string;
 }
+
+export const tlsExpected: Diagnosis = {
+  code: 'TlsExpected',
+  detail:
+    'the server got plain HTTP on its TLS port; use `https://` in its URL, `backend-protocol` on an Ingress, or a BackendTLSPolicy',
+};

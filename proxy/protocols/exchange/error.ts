@@ -98,7 +98,7 @@ export function prefixedDetail(prefix: string, detail: Detail): Detail {
  * they get plain HTTP, but so does a server that crashes, so the remedy is conditional.
  */
 export function perhapsTlsPort(problem: string): Detail {
-  const text = 'if the port expects TLS, use `https://` in the URL of the server';
+  const text = 'if the port expects TLS, connect with TLS';
   return { problem, remedy: { field: 'url', text } };
 }
 

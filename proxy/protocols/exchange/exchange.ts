@@ -62,6 +62,8 @@ export interface ResponseHead {
   grpcStatus?: number | undefined;
   /** From an upstream: the outcome of the call is still open, because its gRPC status comes in the trailers. */
   awaitsTrailers?: boolean;
+  /** From an upstream: the response is a 400 whose body says that the port expects TLS. */
+  asksForTls?: true;
   status: number;
   /** Reason phrase, only for HTTP/1.1; `` = the standard one. */
   reason: string;

@@ -12,7 +12,7 @@ import type { OnReadOpts, Socket } from 'node:net';
 import { answerOver } from '#proxy/protocols/exchange/body-size.ts';
 import { type Detail, perhapsTlsPort, ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
-import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import type { ResponseHead, Body } from '#proxy/protocols/exchange/exchange.ts';
 import {
   ClientExchange,
   type Destination,
@@ -25,6 +25,7 @@ import { MessageParser, parseEvent } from './parser.ts';
 import { readAfterReset, type WriteGuard } from '#proxy/protocols/http/read-after-reset.ts';
 import { freeSlab, readBytes, type Slab, takeSlab } from '#proxy/protocols/http/read-memory.ts';
 import { resetSocket, failSocket, guarded } from '#proxy/protocols/http/socket-events.ts';
+import { asksForTls, isTlsAlert } from './tls-port.ts';
 import { wasOffered } from './upgrade.ts';
 import { WriteBatch, type WriteOwner } from '#proxy/protocols/http/write-batch.ts';
 
@@ -251,14 +252,14 @@ export class ClientConnection implements WriteOwner {
       if (event === parseEvent.chunk) {
         this.give(exchange, parser.chunk, slab, owned);
       } else if (event === parseEvent.head) {
-        this.onHead(exchange, at === data.length);
+        this.onHead(exchange, data, at === data.length);
       } else if (event === parseEvent.end) {
         this.complete(exchange, at === data.length);
       } else if (event === parseEvent.failed) {
-        const isTlsAlert = !exchange.headSeen && data[0] === 0x15 && data[1] === 0x03;
-        const detail = isTlsAlert
-          ? this.withTlsHint('the server answered plain HTTP with a TLS alert')
-          : parser.failText;
+        const detail =
+          !exchange.headSeen && isTlsAlert(data)
+            ? this.withTlsHint('the server answered plain HTTP with a TLS alert')
+            : parser.failText;
         exchange.fail(new ProxyError('UpstreamProtocol', detail));
       } else {
         if (parser.isTunnel && at < data.length) {
@@ -311,7 +312,7 @@ export class ClientConnection implements WriteOwner {
     this.socket?.resume();
   }
 
-  private onHead(exchange: ClientExchange, nothingFollows: boolean): void {
+  private onHead(exchange: ClientExchange, data: Buffer, nothingFollows: boolean): void {
     const { parser } = this;
     const { status, headers, reason, keepAliveTerms } = parser;
     parser.forgetHead();
@@ -339,7 +340,8 @@ export class ClientConnection implements WriteOwner {
     if (status === 407) headers.delete('proxy-authenticate');
     headers.appendValid(viaName, viaHttp1);
     if (!headers.has('server')) headers.appendValid(serverName, ownServer);
-    const head = { status, reason, headers };
+    const head: ResponseHead = { status, reason, headers };
+    if (status === 400 && this.mayExpectTls && asksForTls(data)) head.asksForTls = true;
     if (status === 101) exchange.enterTunnel(head);
     else if (parser.hasBody) exchange.answer(head, parser.length);
     else if (this.uploadGoesOn(exchange, nothingFollows)) exchange.answerEarly(head, null);
@@ -440,7 +442,11 @@ export class ClientConnection implements WriteOwner {
   }
 
   private withTlsHint(problem: string): Detail {
-    const hasSpokenHttp = this.served > 0 || this.interim > 0;
-    return hasSpokenHttp || this.socket === null || 'encrypted' in this.socket ? problem : perhapsTlsPort(problem);
+    return this.mayExpectTls ? perhapsTlsPort(problem) : problem;
+  }
+
+  /** The connection has no TLS, and the server has not yet accepted a request on it. */
+  private get mayExpectTls(): boolean {
+    return this.served === 0 && this.interim === 0 && this.socket !== null && !('encrypted' in this.socket);
   }
 }

@@ -31,7 +31,7 @@ function unanswered({ upstreams, bytesIn }: RequestRecord, { body }: Exchange): 
   const mayAwaitUpload = body !== null && (body.length < 0 || bytesIn < body.length);
   if (call === undefined || call.durationMs < patienceMs || mayAwaitUpload) return null;
   const seconds = (call.durationMs / 1000).toFixed(1);
-  return { code: 'Unanswered', detail: `the server had not responded after ${seconds} s, when the client left` };
+  return { code: 'Unanswered', detail: `the server had not responded after ${seconds} s, and the client has left` };
 }
 
 /** Each pass adds `Via` to the request and to the response, so the limit on headers ends a loop. */

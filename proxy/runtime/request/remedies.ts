@@ -17,6 +17,7 @@ const fieldRemedies: Partial<Record<RemedyField, Remedies>> = {
   serverMaxBodySize: { Ingress: 'raise the annotation `easegress.ingress.kubernetes.io/proxy-server-max-size`' },
   serverMaxHeaderFields: {},
   url: {
+    own: 'if the port expects TLS, use `https://` in the URL of the server',
     Ingress: `if the port expects TLS, set ${nginx('backend-protocol')} to HTTPS or GRPCS`,
     route: 'if the port expects TLS, add a BackendTLSPolicy',
   },
@@ -92,7 +93,9 @@ export function withRemedy(
     return meaning === undefined ? problem : joined(`${problem}: ${meaning}`, remedies);
   }
   const remedies = remedy && fieldRemedies[remedy.field];
-  return kind === 'own' || remedies === undefined ? detailText(detail) : joined(problem, remedies);
+  return remedies === undefined || (kind === 'own' && remedies.own === undefined)
+    ? detailText(detail)
+    : joined(problem, remedies);
 }
 
 function kindOf(unit: string): keyof Remedies | null {

@@ -7,6 +7,7 @@
 //                                 ├─▶ error ─▶ answer with its status, result by who is to blame
 //                                 └── client gone ─▶ cancel, clientError (noted as given up; no fault of the upstream)
 
+import { tlsExpected } from '#proxy/pipeline/diagnosis.ts';
 import { sendCached } from '#proxy/toolkit/cache/lookup.ts';
 import type { PoolCache } from '#proxy/toolkit/cache/pool-cache.ts';
 import { parseEndpoints, standbyOf } from '#proxy/common/contract/units/names.ts';
@@ -167,6 +168,7 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
 
   head(head: ResponseHead, body: Body | null): void {
     this.note(head.status, null);
+    if (head.asksForTls) this.ctx.addTag(tlsExpected);
     this.respond(head, body);
   }
 

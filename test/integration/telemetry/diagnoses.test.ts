@@ -5,6 +5,9 @@ import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { allRights, type Rights } from '#operator/admin/console/access/viewer.ts';
+import { Views } from '#operator/admin/console/views/views.ts';
+import { loadRouter } from '#test/support/harness/router.ts';
 import { readFailures } from '#operator/admin/explain/requests.ts';
 import { get } from '#test/support/clients/answers.ts';
 import { edgeGateway, edgeRoute } from '#test/support/fixtures/attached.ts';
@@ -37,20 +40,24 @@ beforeAll(async () => {
   );
   const { certificate: cert, key } = testAuthority('ca').server('a.test');
   const tls = await listen(createTlsServer({ cert, key }));
-  const alert = Buffer.from('15030300020250', 'hex');
-  const java = await listen(
-    createTcpServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(alert))),
-  );
-  const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${app}` }] }] };
+  const answering = (bytes: string) =>
+    listen(createTcpServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(bytes))));
+  const java = await answering('\x15\x03\x03\x00\x02\x02\x50');
+  const go = await answering('HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n');
+  const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://localhost:${app}` }] }] };
   const annotations = {
     'nginx.ingress.kubernetes.io/enable-cors': 'true',
     'nginx.ingress.kubernetes.io/cors-allow-origin': shop,
     'nginx.ingress.kubernetes.io/cors-allow-methods': 'PUT',
   };
   const cors = { allowOrigins: [shop], allowMethods: ['PUT'], allowHeaders: ['Content-Type'] };
-  const routes = ['cors', 'app', 'tls', 'h2c', 'alert', 'loop'].map((name) => route(`/${name}/`, name));
+  const routes = ['cors', 'app', 'tls', 'h2c', 'alert', 'go', 'loop'].map((name) => route(`/${name}/`, name));
   const text = manifest(
-    server('web', own, [...routes, route('/again/', 'loop', { rewriteTarget: '/' })]),
+    server('web', own, [
+      ...routes,
+      route('/old/', 'cors', { rewriteTarget: '/new/' }),
+      route('/again/', 'loop', { rewriteTarget: '/' }),
+    ]),
     pipeline('cors', [
       { name: 'cors', kind: 'CORSAdaptor', allowedOrigins: [shop], allowedMethods: ['GET', 'PUT'] },
       proxy,
@@ -59,6 +66,7 @@ beforeAll(async () => {
     proxying('tls', tls),
     proxying('h2c', tls, { protocol: 'http2' }),
     proxying('alert', java),
+    proxying('go', go),
     proxying('loop', own),
     ingress('web', { rules: [hostRule('nginx', { '/cors': 'app', '/tls': 'tls' })] }, { annotations }),
     edgeGateway(one),
@@ -136,6 +144,7 @@ it.each([
   ['own', '/tls', 503, 'expects TLS, use `https://`'],
   ['own', '/h2c', 503, 'expects TLS, use `https://`'],
   ['own', '/alert', 502, 'with a TLS alert'],
+  ['own', '/go', 400, 'plain HTTP on its TLS port'],
   ['nginx', '/tls', 503, 'expects TLS, set the annotation'],
 ])('names plain HTTP to a TLS port for %s%s', async (host, path, status, text) => {
   expect(await send(host, `GET ${path}`)).toMatchObject({ status, failure: { detail: expect.stringContaining(text) } });
@@ -155,6 +164,10 @@ it.each([
   expect(failure?.code).toBe(code);
 });
 
+it("is silent about a server's ordinary 400", async () => {
+  expect(await send('own', 'GET /app', 'X-Status: 400')).toMatchObject({ status: 400, ...silent });
+});
+
 it('takes a redirect to HTTPS for no loop', async () => {
   const location = `X-Location: https://own/app/${serial + 1}`;
   expect(await send('own', 'GET /app', 'X-Status: 301', location)).toMatchObject(silent);
@@ -167,4 +180,23 @@ it('names a pool that leads back to the gateway, and leaves deliberate passes al
     failure: { code: '' },
   });
   expect(await send('own', 'GET /loop')).toMatchObject({ status: 431, failure: { code: 'ForwardingLoop' } });
+});
+
+async function consoleText(path: string, rights: Rights = allRights): Promise<string> {
+  using views = new Views({ control: world.control, loadRouter, portOffset: 0, now: Date.now }, 'files');
+  const viewer = { name: 'viewer', rights: () => Promise.resolve(rights) };
+  return await views.answer({ method: 'GET', path, query: new URLSearchParams(), body: null }, viewer);
+}
+
+it('shows a rewritten path in the console, but only to viewers of the Pipeline', async () => {
+  await send('own', 'GET /old/a;session=secret', 'X-Status: 500');
+  expect(await consoleText('/api/failures')).toContain('"rewrittenPath":"/new/a;***/');
+  const limited = await consoleText('/api/failures', { ...allRights, object: ({ kind }) => kind !== 'Pipeline' });
+  expect([limited.includes('/old/a'), limited.includes('/new/a')]).toEqual([true, false]);
+});
+
+it('draws a named server once', async () => {
+  await send('own', 'GET /cors');
+  const servers = (await consoleText('/api/graph')).match(/"id":"upstream\/default\/cors[^"]*#[^"]*/g);
+  expect(servers).toEqual([expect.stringContaining('#127.0.0.1:')]);
 });

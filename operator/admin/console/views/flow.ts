@@ -61,7 +61,7 @@ export function flowOf(
           request:
             requestOf(node) || summaryPhrases(filterSchemas.get(filter?.kind ?? ''), filter?.spec ?? {}).join(', '),
           pools,
-traffic: traffic !== null && isUnanswered ? { ...traffic, isUnanswered } : traffic,
+          traffic: traffic !== null && isUnanswered ? { ...traffic, isUnanswered } : traffic,
         });
         links.push({ from: id, to: next, label: '' });
       } else {

@@ -55,7 +55,8 @@ export function trafficOf(
   const { p50 = null, p99 = null } = stats?.latency ?? {};
   const codes = stats?.codes ?? {};
   // Pools and servers count a call without a response under the code 0, and never under 499.
-  const lacksResponses = '0' in codes && rate.errors > rate.failures && !Object.keys(codes).some((code) => code.startsWith('4'));
+  const lacksResponses =
+    '0' in codes && rate.errors > rate.failures && !Object.keys(codes).some((code) => code.startsWith('4'));
   const isUnanswered = lacksResponses || clientsLeave({ codes });
   return {
     rate: rate.requests,

@@ -33,8 +33,11 @@ export const shownResponseHeaders = [
 export const shownFailures = 100;
 export const shownSamples = 50;
 export const maxScopeUnits = 2_000;
-/** A server is only blamed for a client that has waited this long. Browsers also leave sooner, at a click. */
-export const patienceMs = 500;
+/**
+ * A server is only blamed for a client's departure after this long. Browsers also leave at a click, and a proxy takes up
+ * to a second to tell a closed HTTP/1.1 connection from a half-closed one.
+ */
+export const patienceMs = 1_500;
 
 /** `error`: the gateway or a server failed. `refusal`: the gateway refused the request, or the client left. */
 const failureKind = z.enum(['error', 'refusal']);

@@ -95,7 +95,16 @@ export function Prose({ text }: { readonly text: string }) {
 
 /** Hosts and paths. If they do not fit, they wrap before a dot, a colon or a slash, and not in mid-word. */
 export function Wrapping({ text }: { readonly text: string }) {
-  return <>{text.split(/(?=[.:/])/).map((part) => <><wbr />{part}</>)}</>;
+  return (
+    <>
+      {text.split(/(?=[.:/])/).map((part) => (
+        <>
+          <wbr />
+          {part}
+        </>
+      ))}
+    </>
+  );
 }
 
 /** Shows the value once there is one, and says why it is missing or stale. */

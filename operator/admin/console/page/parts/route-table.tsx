@@ -69,7 +69,8 @@ export function Names({ names, none }: { readonly names: readonly string[]; read
   if (names.length === 0) return <span class="muted">{none}</span>;
   return (
     <span title={names.join('\n')}>
-      <Wrapping text={names.slice(0, 3).join(', ')} /> {names.length > 3 && <span class="muted">and {names.length - 3} more</span>}
+      <Wrapping text={names.slice(0, 3).join(', ')} />{' '}
+      {names.length > 3 && <span class="muted">and {names.length - 3} more</span>}
     </span>
   );
 }
