@@ -39,21 +39,22 @@ function compiled(...objects: Mapping[]) {
 }
 
 describe('a standby', () => {
-  it("has the pool's settings, but not its health check, sessions and rate limit", () => {
+  it("has the pool's settings, but not its health check, circuit breaker, sessions and rate limit", () => {
     const pool = {
       standby: to('spare'),
       timeout: '7s',
       healthCheck: { uri: '/health' },
       loadBalance: { policy: 'leastRequest', stickySession: { mode: 'DurationBased' } },
       rateLimiterPolicy: 'rate',
+      circuitBreakerPolicy: 'fuse',
     };
     const { main, standbys, findings } = compiled(
       proxying(pool, {
-        resilience: [{ name: 'rate', kind: 'RateLimiter', limitForPeriod: 5, limitRefreshPeriod: '1s' }],
+        resilience: [{ name: 'rate', kind: 'RateLimiter', limitForPeriod: 5, limitRefreshPeriod: '1s' }, { name: 'fuse', kind: 'CircuitBreaker' }],
       }),
     );
-    const { health, sticky, rate, hasStandby, ...shared } = main ?? {};
-    expect([health, sticky, rate, hasStandby]).not.toContain(undefined);
+    const { health, breaker, sticky, rate, hasStandby, ...shared } = main ?? {};
+    expect([health, breaker, sticky, rate, hasStandby]).not.toContain(undefined);
     expect({ standbys, findings }).toEqual({
       standbys: [{ ...shared, title: 'proxy#standby', endpoints: 'endpoints/default/spare/80' }],
       findings: [],
@@ -83,6 +84,17 @@ describe('a standby', () => {
     expect(standbys.map((one) => ({ scheme: one.endpointScheme, serverName: one.tls.serverName }))).toEqual([
       { scheme, serverName },
     ]);
+  });
+
+  it.each([edge, { kind: 'HTTPRoute', name: 'r' }])('has no circuit breaker or health check of a $kind', (target) => {
+    const settings = { circuitBreaker: { mode: 'FORCED_OPEN' }, healthCheck: { uri: '/app', fails: 7 } };
+    const objects = [edgeRoute('r'), withSpare, policy(target, settings, 'outer')];
+    const { main, standbys } = compiled(...objects);
+    expect(main).toMatchObject({ breaker: { mode: 'forcedOpen' }, health: { fails: 7 } });
+    expect(standbys.map(({ breaker, health }) => ({ breaker, health }))).toEqual([{}]);
+    const own = policy(spare, { circuitBreaker: { slidingWindowSize: 9 }, healthCheck: { uri: '/spare' } }, 'own');
+    const [{ breaker, health } = {}] = compiled(...objects, own).standbys;
+    expect({ size: breaker?.size, mode: breaker?.mode, fails: health?.fails }).toEqual({ size: 9, fails: 1 });
   });
 
   it('is hidden from older proxies, which still get the main pool', () => {
@@ -158,6 +170,36 @@ describe('a standby', () => {
     expect(compiled(proxying({ standby: {} })).findings).toEqual([
       'Pipeline/default/p InvalidPool spec.filters[0].pools[0].standby',
     ]);
+  });
+});
+
+describe('the sessions of a backend without Pods', () => {
+  const withoutPods = ['stable', 'empty'].flatMap((name) => service(name, 3).slice(0, 1));
+  const stable = { kind: 'Service', name: 'stable' };
+  const split = (weight: number) => edgeRoute('r', { sessionPersistence: {}, backendRefs: [{ name: 'stable', port: 80, weight }, { name: 'app', port: 80 }] });
+  const spec = { ingressClassName: ourClass.name };
+  const ingresses = [
+    nginxIngress('shop', { affinity: 'cookie' }, { paths: { '/': 'stable' }, spec }),
+    nginxIngress('canary', { canary: 'true', 'canary-weight': '10' }, { host: 'shop', spec }),
+  ];
+
+  describe.each([
+    ['a route', [split(9)], stable],
+    ['a route that gives it the weight 0', [split(0)], stable],
+    ['a route that has the policy', [split(9)], { kind: 'HTTPRoute', name: 'r' }],
+    ['an Ingress with a canary', ingresses, stable],
+  ])('behind %s', (_, routes, target) => {
+    const routing = (standby: string, ...more: Mapping[]) =>
+      compiled(...withoutPods, ...routes, policy(target, { standby: to(standby) }), ...more).upserts.flatMap(({ unit }) => (unit.kind === 'endpoints' ? [] : [unit.content]));
+    const pods = service('stable', 3).slice(1);
+
+    it('are routed as before while its standby has a Pod', () => {
+      expect(routing('spare')).toEqual(routing('spare', ...pods));
+    });
+
+    it.each(['empty', 'absent'])('move if its standby is %s', (standby) => {
+      expect(routing(standby)).not.toEqual(routing(standby, ...pods));
+    });
   });
 });
 

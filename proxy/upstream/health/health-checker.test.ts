@@ -39,10 +39,10 @@ async function start(change: Partial<HealthContent>, connectPolicy = allowAll) {
   setReady(true);
   let checks = 0;
   /** Resolves with the verdict after the next check. */
-  const check = async (text: string): Promise<string> => {
+  const check = async (text: string, afterMs = 1000): Promise<string> => {
     response = text;
     checks++;
-    clock.advance(1000);
+    clock.advance(afterMs);
     await vi.waitUntil(() => checker.results.passed + checker.results.failed === checks, {
       timeout: 20_000,
       interval: 2,
@@ -58,6 +58,21 @@ it('changes its verdict only after `fails` or `passes` checks in a row', async (
   for (const digit of '5255225222')
     verdicts += (await check(answer('', `HTTP/1.1 ${digit}00 X`))) === 'healthy' ? '+' : '-';
   expect(verdicts).toBe('+++------+');
+});
+
+it('checks an unhealthy server every 5 s for five minutes, and otherwise at its interval', async () => {
+  const { check, clock } = await start({ interval: 60_000 });
+  const failure = answer('', 'HTTP/1.1 500 X');
+  /** A check that began too early would time out while the clock advances. */
+  const checkAfterInterval = (text: string): Promise<string> => {
+    clock.advance(59_999);
+    return check(text, 1);
+  };
+  await check(failure, 0);
+  expect(await check(answer(''), 5000)).toBe('healthy');
+  expect(await checkAfterInterval(failure)).toContain('500');
+  for (let i = 0; i < 60; i++) await check(failure, 5000);
+  expect(await checkAfterInterval(answer(''))).toBe('healthy');
 });
 
 it.each([
