@@ -48,6 +48,7 @@ export function healthOf(pool: Pool, warn: Warn, values: FilterValues = {}): { r
       timeout: durationMs(check.timeout) || 3000,
       fails: check.fails,
       passes: check.pass ?? check.passes,
+      ...(pool.healthCheck?.failOpen === true && { failOpen: true }),
       probes: [...probes.values()],
     },
   };

@@ -73,6 +73,7 @@ export const anyHealthCheckSchema = z.strictObject({
     .default(1)
     .meta(overriddenBy(['pass'])),
   pass: integer("Replaces `passes`; Easegress's manual uses this name.", 1, 1000).optional(),
+  failOpen: z.boolean().meta({ description: 'Uses all ready servers while all fail their checks, unless a standby can serve.' }).optional(),
   ...requestSchema.shape,
   http: requestSchema.meta({ description: 'Checks with a plain request. With `ws`, both must pass.' }).optional(),
   ws: requestSchema.meta({ description: 'Checks with a WebSocket handshake.' }).optional(),
@@ -87,10 +88,10 @@ const timing = { interval: true, timeout: true, fails: true, passes: true, pass:
 
 export const healthCheckSchema = anyHealthCheckSchema.omit({ http: true, ws: true }).meta(described);
 export const webSocketHealthCheckSchema = anyHealthCheckSchema
-  .pick({ ...timing, http: true, ws: true })
+  .pick({ ...timing, failOpen: true, http: true, ws: true })
   .meta(described);
 export const grpcHealthCheckSchema = anyHealthCheckSchema
-  .pick({ ...timing, port: true, scheme: true, headers: true, grpc: true })
+  .pick({ ...timing, failOpen: true, port: true, scheme: true, headers: true, grpc: true })
   .meta(described);
 
 export type HealthCheck = z.infer<typeof anyHealthCheckSchema>;

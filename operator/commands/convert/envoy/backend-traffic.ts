@@ -290,7 +290,7 @@ function healthCheck(field: Field): Part {
   return {
     settings: { healthCheck: { ...schedule, ...request, ...destination } },
     difference:
-      'if all Pods are unhealthy, requests get 503, where Envoy by default uses all Pods once fewer than half are healthy (panic mode); make sure that the health check passes',
+      'if all Pods are unhealthy, requests get 503, where Envoy by default uses all Pods once fewer than half are healthy (panic mode); set `healthCheck.failOpen` to use all Pods while none is healthy',
   };
 }
 
