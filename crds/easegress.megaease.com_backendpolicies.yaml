@@ -223,7 +223,7 @@ spec:
                   properties:
                     consecutiveFailures:
                       type: integer
-                      description: Failed requests in a row after which a server is ejected.
+                      description: Failed requests in a row after which a server is ejected, unless the whole pool is failing.
                       format: int32
                       minimum: 1
                       maximum: 10000
@@ -266,6 +266,9 @@ spec:
                       format: int32
                       minimum: 1
                       maximum: 1000
+                    failOpen:
+                      type: boolean
+                      description: Uses all ready servers while all fail their checks, unless a standby can serve.
                     port:
                       type: integer
                       description: 'Port to check. Default: the port of the server.'

@@ -269,7 +269,7 @@ spec:
                         properties:
                           consecutiveFailures:
                             type: integer
-                            description: Failed requests in a row after which a server is ejected.
+                            description: Failed requests in a row after which a server is ejected, unless the whole pool is failing.
                             format: int32
                             minimum: 1
                             maximum: 10000

@@ -49,7 +49,12 @@ async function start(pods: Pod[], content: Partial<UpstreamContent>, { name = 'u
   const slot = new UpstreamSlot(name);
   slot.current = upstream;
   const setReady = (...indexes: number[]): void => {
-    const addresses = ports.map((port, at) => ({ ip: '127.0.0.1', port, ready: indexes.includes(at), terminating: false }));
+    const addresses = ports.map((port, at) => ({
+      ip: '127.0.0.1',
+      port,
+      ready: indexes.includes(at),
+      terminating: false,
+    }));
     upstream.setEndpoints({ scheme: 'http', addresses });
     slot.changed();
   };
@@ -58,7 +63,11 @@ async function start(pods: Pod[], content: Partial<UpstreamContent>, { name = 'u
     slot.changed();
   };
   const send = (cookie = '') => {
-    const sent = Object.assign(new Answer(), { hasStandby: content.hasStandby === true, attempts: 1, repeated: (): void => void sent.attempts++ });
+    const sent = Object.assign(new Answer(), {
+      hasStandby: content.hasStandby === true,
+      attempts: 1,
+      repeated: (): void => void sent.attempts++,
+    });
     sent.call = upstream.send(makeRequest({ headers: HeaderList.of(['Cookie', cookie]) }), sent);
     rest.defer(() => sent.call?.cancel(clientLeft));
     return sent;
@@ -101,7 +110,17 @@ describe('common trouble', () => {
 
   it.each<Partial<UpstreamContent>>([
     { persistence: { in: 'cookie', name: 's', backend: '01234567', timeout: 0, attributes: '' } },
-    { sticky: { holds: 'server', cookie: 's', startsWith: '', lifetime: 0, attributes: '', refresh: false, changeOnFailure: true } },
+    {
+      sticky: {
+        holds: 'server',
+        cookie: 's',
+        startsWith: '',
+        lifetime: 0,
+        attributes: '',
+        refresh: false,
+        changeOnFailure: true,
+      },
+    },
   ])('moves no session with a retry, unlike the trouble of one Pod (%#)', async (sessions) => {
     const pods = many(3, 200);
     const { ask, outcomes } = await start(pods, { ...sessions, retry });
@@ -132,13 +151,21 @@ describe('common trouble', () => {
   it('is not assumed for one hung Pod that a hash gives all requests', async () => {
     const pods = many(3, 200);
     const selection: UpstreamContent['selection'] = { policy: 'consistentHash', key: [{ source: 'uri', name: '' }] };
-    const { ask, send, clock, runUntil, received, upstream } = await start(pods, { retry, outliers, selection, timeout: 1000 });
+    const { ask, send, clock, runUntil, received, upstream } = await start(pods, {
+      retry,
+      outliers,
+      selection,
+      timeout: 1000,
+    });
     pods[Number((await ask()).text)] = 'hangs';
     const sent = Array.from({ length: 20 }, () => send());
     await runUntil(() => received.length === 21);
     clock.advance(1000);
     await runUntil(() => sent.every(({ over }) => over));
-    expect({ statuses: sent.map(({ status }) => status), usable: upstream.usable.length }).toEqual({ statuses: many(20, 200), usable: 2 });
+    expect({ statuses: sent.map(({ status }) => status), usable: upstream.usable.length }).toEqual({
+      statuses: many(20, 200),
+      usable: 2,
+    });
   });
 });
 
@@ -156,7 +183,18 @@ describe('among Pods that refuse connections', () => {
 });
 
 describe('a circuit breaker', () => {
-  const breaker: UpstreamContent['breaker'] = { window: 'calls', size: 4, minimum: 4, failureRate: 50, slowRate: 100, slowMs: 60_000, openMs: 60_000, trials: 2, trialMs: 0, codes: [] };
+  const breaker: UpstreamContent['breaker'] = {
+    window: 'calls',
+    size: 4,
+    minimum: 4,
+    failureRate: 50,
+    slowRate: 100,
+    slowMs: 60_000,
+    openMs: 60_000,
+    trials: 2,
+    trialMs: 0,
+    codes: [],
+  };
 
   it.each([
     ['had no Pod', [], 4, 200],
@@ -247,20 +285,26 @@ describe('a pool with a standby', () => {
   it.each([
     ['silent', 'unsent'],
     [200, 200],
-  ] as const)('waits for one connect timeout and one probe if the Pod after five silent ones is %s', async (last, outcome) => {
-    const { send, clock, upstream } = await start([...many(5, 'silent'), last], { hasStandby: true, connectTimeout: 5000 });
-    const sent = send();
-    clock.advance(5000);
-    // The live Pod must have answered before the fake clock ends its probe.
-    if (last === 200) {
-      const pinned = Object.assign(new Answer(), { server: upstream.readyServers.at(-1) ?? '' });
-      upstream.send(makeRequest(), pinned);
-      await pinned.finished();
-    }
-    clock.advance(2000);
-    await sent.finished();
-    expect(sent.failure?.retry ?? sent.status).toBe(outcome);
-  });
+  ] as const)(
+    'waits for one connect timeout and one probe if the Pod after five silent ones is %s',
+    async (last, outcome) => {
+      const { send, clock, upstream } = await start([...many(5, 'silent'), last], {
+        hasStandby: true,
+        connectTimeout: 5000,
+      });
+      const sent = send();
+      clock.advance(5000);
+      // The live Pod must have answered before the fake clock ends its probe.
+      if (last === 200) {
+        const pinned = Object.assign(new Answer(), { server: upstream.readyServers.at(-1) ?? '' });
+        upstream.send(makeRequest(), pinned);
+        await pinned.finished();
+      }
+      clock.advance(2000);
+      await sent.finished();
+      expect(sent.failure?.retry ?? sent.status).toBe(outcome);
+    },
+  );
 
   it.each([
     [standbyOf('upstream/a'), 503, 1],

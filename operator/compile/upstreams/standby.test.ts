@@ -50,7 +50,10 @@ describe('a standby', () => {
     };
     const { main, standbys, findings } = compiled(
       proxying(pool, {
-        resilience: [{ name: 'rate', kind: 'RateLimiter', limitForPeriod: 5, limitRefreshPeriod: '1s' }, { name: 'fuse', kind: 'CircuitBreaker' }],
+        resilience: [
+          { name: 'rate', kind: 'RateLimiter', limitForPeriod: 5, limitRefreshPeriod: '1s' },
+          { name: 'fuse', kind: 'CircuitBreaker' },
+        ],
       }),
     );
     const { health, breaker, sticky, rate, hasStandby, ...shared } = main ?? {};
@@ -176,7 +179,14 @@ describe('a standby', () => {
 describe('the sessions of a backend without Pods', () => {
   const withoutPods = ['stable', 'empty'].flatMap((name) => service(name, 3).slice(0, 1));
   const stable = { kind: 'Service', name: 'stable' };
-  const split = (weight: number) => edgeRoute('r', { sessionPersistence: {}, backendRefs: [{ name: 'stable', port: 80, weight }, { name: 'app', port: 80 }] });
+  const split = (weight: number) =>
+    edgeRoute('r', {
+      sessionPersistence: {},
+      backendRefs: [
+        { name: 'stable', port: 80, weight },
+        { name: 'app', port: 80 },
+      ],
+    });
   const spec = { ingressClassName: ourClass.name };
   const ingresses = [
     nginxIngress('shop', { affinity: 'cookie' }, { paths: { '/': 'stable' }, spec }),
@@ -190,7 +200,9 @@ describe('the sessions of a backend without Pods', () => {
     ['an Ingress with a canary', ingresses, stable],
   ])('behind %s', (_, routes, target) => {
     const routing = (standby: string, ...more: Mapping[]) =>
-      compiled(...withoutPods, ...routes, policy(target, { standby: to(standby) }), ...more).upserts.flatMap(({ unit }) => (unit.kind === 'endpoints' ? [] : [unit.content]));
+      compiled(...withoutPods, ...routes, policy(target, { standby: to(standby) }), ...more).upserts.flatMap(
+        ({ unit }) => (unit.kind === 'endpoints' ? [] : [unit.content]),
+      );
     const pods = service('stable', 3).slice(1);
 
     it('are routed as before while its standby has a Pod', () => {

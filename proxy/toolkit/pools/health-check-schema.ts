@@ -73,7 +73,10 @@ export const anyHealthCheckSchema = z.strictObject({
     .default(1)
     .meta(overriddenBy(['pass'])),
   pass: integer("Replaces `passes`; Easegress's manual uses this name.", 1, 1000).optional(),
-  failOpen: z.boolean().meta({ description: 'Uses all ready servers while all fail their checks, unless a standby can serve.' }).optional(),
+  failOpen: z
+    .boolean()
+    .meta({ description: 'Uses all ready servers while all fail their checks, unless a standby can serve.' })
+    .optional(),
   ...requestSchema.shape,
   http: requestSchema.meta({ description: 'Checks with a plain request. With `ws`, both must pass.' }).optional(),
   ws: requestSchema.meta({ description: 'Checks with a WebSocket handshake.' }).optional(),

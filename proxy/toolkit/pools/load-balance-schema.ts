@@ -99,7 +99,11 @@ export const loadBalanceSchema = z
 
 export const outlierDetectionSchema = z
   .strictObject({
-    consecutiveFailures: integer('Failed requests in a row after which a server is ejected.', 1, 10_000).default(5),
+    consecutiveFailures: integer(
+      'Failed requests in a row after which a server is ejected, unless the whole pool is failing.',
+      1,
+      10_000,
+    ).default(5),
     ejectionTime: durationField('Length of the first ejection; each further one lasts this much longer.').default(
       '30s',
     ),

@@ -47,7 +47,9 @@ it('sees no common trouble in one timeout of a single server that has answered l
 
 it('never excuses a minority of the servers, in any order of calls', () => {
   const calls = fc.array(fc.constantFrom('A', 'B', 'c', 'd', 'e', '.'), { maxLength: 60 });
-  fc.assert(fc.property(calls, (order) => void expect(play(order.join('')).isCommon('a', new Set('abcde'))).toBe(false)));
+  fc.assert(
+    fc.property(calls, (order) => void expect(play(order.join('')).isCommon('a', new Set('abcde'))).toBe(false)),
+  );
 });
 
 it('forgets servers that are gone', () => {
