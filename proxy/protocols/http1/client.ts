@@ -25,7 +25,7 @@ import { MessageParser, parseEvent } from './parser.ts';
 import { readAfterReset, type WriteGuard } from '#proxy/protocols/http/read-after-reset.ts';
 import { freeSlab, readBytes, type Slab, takeSlab } from '#proxy/protocols/http/read-memory.ts';
 import { resetSocket, failSocket, guarded } from '#proxy/protocols/http/socket-events.ts';
-import { asksForTls, isTlsAlert } from './tls-port.ts';
+import { asksForTls, isTlsAlert } from '#proxy/protocols/http/tls-port.ts';
 import { wasOffered } from './upgrade.ts';
 import { WriteBatch, type WriteOwner } from '#proxy/protocols/http/write-batch.ts';
 

@@ -1,6 +1,7 @@
 // The receiving half of a connection. It interprets and validates the frames of the peer (RFC 9113 5, 6) and updates streams
 // and settings. The connection decides how to handle errors.
 
+import { asksForTls } from '#proxy/protocols/http/tls-port.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { tooManyBytesMessage } from '#proxy/protocols/http/limits.ts';
 import { isTimeout, resetsPerTurn } from './abuse-budget.ts';
@@ -91,7 +92,10 @@ class Receiver {
   private onTooLong(data: Buffer): void {
     const { connection } = this;
     if (!connection.role.server && !connection.peer.known && data.toString('latin1', 0, 7) === 'HTTP/1.') {
-      connection.fail(errorCode.protocolError, 'the upstream server uses HTTP/1.1, but the pool uses HTTP/2');
+      const mismatch = asksForTls(data)
+        ? 'expects TLS on this port, but the pool uses none'
+        : 'uses HTTP/1.1, but the pool uses HTTP/2';
+      connection.fail(errorCode.protocolError, `the upstream server ${mismatch}`);
     } else {
       connection.fail(errorCode.frameSizeError, 'frame is too long');
     }

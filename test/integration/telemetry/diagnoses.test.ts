@@ -51,7 +51,7 @@ beforeAll(async () => {
     'nginx.ingress.kubernetes.io/cors-allow-methods': 'PUT',
   };
   const cors = { allowOrigins: [shop], allowMethods: ['PUT'], allowHeaders: ['Content-Type'] };
-  const routes = ['cors', 'app', 'tls', 'h2c', 'alert', 'go', 'loop'].map((name) => route(`/${name}/`, name));
+  const routes = ['cors', 'app', 'tls', 'h2c', 'alert', 'go', 'go-h2c', 'loop'].map((name) => route(`/${name}/`, name));
   const text = manifest(
     server('web', own, [
       ...routes,
@@ -67,6 +67,7 @@ beforeAll(async () => {
     proxying('h2c', tls, { protocol: 'http2' }),
     proxying('alert', java),
     proxying('go', go),
+    proxying('go-h2c', go, { protocol: 'http2' }),
     proxying('loop', own),
     ingress('web', { rules: [hostRule('nginx', { '/cors': 'app', '/tls': 'tls' })] }, { annotations }),
     edgeGateway(one),
@@ -145,6 +146,7 @@ it.each([
   ['own', '/h2c', 503, 'expects TLS, use `https://`'],
   ['own', '/alert', 502, 'with a TLS alert'],
   ['own', '/go', 400, 'plain HTTP on its TLS port'],
+  ['own', '/go-h2c', 502, 'expects TLS on this port'],
   ['nginx', '/tls', 503, 'expects TLS, set the annotation'],
 ])('names plain HTTP to a TLS port for %s%s', async (host, path, status, text) => {
   expect(await send(host, `GET ${path}`)).toMatchObject({ status, failure: { detail: expect.stringContaining(text) } });
