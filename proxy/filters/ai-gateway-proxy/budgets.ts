@@ -84,7 +84,8 @@ export class Budgets {
     const settleTokens = reserveIn(table, consumer, 'tokens', estimate.input + estimate.output);
     if (settleTokens instanceof ApiError) return settleTokens;
     // Any of the targets may end up answering, so the highest price is reserved.
-    const money = reserveIn(table, consumer, 'usd', moneyUnits(Math.max(0, ...costs.map((cost) => cost ?? 0))));
+    const highestCost = Math.max(0, ...costs.map((cost) => cost ?? 0));
+    const money = usd === undefined ? null : reserveIn(table, consumer, 'usd', moneyUnits(highestCost));
     if (money instanceof ApiError && !continuesForFree(money, priced)) {
       settleTokens?.(0);
       return money;
