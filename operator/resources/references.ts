@@ -1,6 +1,7 @@
 // Finds the Secrets, ConfigMaps and files that an unvalidated object refers to, for the sources that fetch them. Compile
 // checks whether the references are allowed.
 
+import { isModuleAt } from '#proxy/common/contract/filter-schema.ts';
 import { filterSchemas, stepSchema } from '#proxy/filters/schemas.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import {
@@ -137,8 +138,7 @@ function filtersIn(kind: string, spec: RawObject['spec'], at: SourceUse['path'] 
 function sourcesOf({ filter, at }: PlacedFilter): readonly SourceUse[] {
   const schema = filterSchemas.get(String(filter['kind']));
   if (schema === undefined) return [];
-  const code = schema.runsModule === true ? ({ code: 'filter' } as const) : {};
-  return sourcesIn(schema.spec, filter).map((use) => ({ ...use, ...code, path: [...at, ...use.path] }));
+  return sourcesIn(schema.spec, filter).map((use) => ({ ...use, ...(isModuleAt(schema, use.path) && { code: 'filter' as const }), path: [...at, ...use.path] }));
 }
 
 /** The mappings in an unvalidated list. */

@@ -4,6 +4,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { TraceStep } from './trace.ts';
 
 export interface RequestTrace {
+  readonly traceId: string;
   /** False if no spans will be created, so nothing needs to be recorded for them. */
   readonly mayBeKept: boolean;
   /** Adds the trace context to an upstream attempt. Returns its span ID, or '' if it needs no span. */

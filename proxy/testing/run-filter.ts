@@ -15,7 +15,7 @@ import type * as Public from './testing-types.ts';
 type Content = Pick<PipelineResponse, 'headers' | 'body'>;
 
 export const runFilter: typeof Public.runFilter = async (exported, input = '/', options = {}) => {
-  const { spec = {}, clientAddress = '127.0.0.1', claims, data, response: earlier, next, ...init } = options;
+  const { spec = {}, clientAddress = '127.0.0.1', traceId, claims, data, response: earlier, next, ...init } = options;
   const sent = await pipelineRequest(requestOf(input, init));
   const peer = { address: clientAddress, port: 0, localAddress: '127.0.0.1', localPort: 0 };
   const shared = new SharedState(
@@ -25,6 +25,7 @@ export const runFilter: typeof Public.runFilter = async (exported, input = '/', 
     sent,
   );
   shared.requestId = sent.headers.get('x-request-id') ?? '';
+  if (traceId !== undefined) shared.trace = { traceId, mayBeKept: false, passOn: () => '', attempted() {} };
   const ctx = new Context(sent, shared);
   Object.assign(ctx.data, data);
   if (claims !== undefined) ctx.setClaims(Claims.of(claims));

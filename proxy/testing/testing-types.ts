@@ -27,10 +27,12 @@ export declare function callFunction(
 ): Promise<FunctionResponse>;
 
 export interface FilterOptions<Spec> extends RequestInit {
-  /** As in the manifest. */
+  /** As in the manifest. For a field with `secret: true`, pass the content of the Secret instead of `valueFrom`. */
   readonly spec?: Partial<Spec>;
   /** Default: 127.0.0.1. */
   readonly clientAddress?: string;
+  /** The value of `ctx.traceId`. Default: empty, as for a request that is not traced. */
+  readonly traceId?: string;
   /** The claims of a token that an earlier filter has verified. */
   readonly claims?: Readonly<Record<string, unknown>>;
   /** What earlier filters have put into `ctx.data`. */

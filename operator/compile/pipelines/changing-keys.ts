@@ -80,11 +80,12 @@ function changingValues(tree: Tree, nodes: readonly NodeContent[]): { readonly a
       command.operands.some((operand) => changingFunction.test(functionOf({ ...command, operands: [operand] })));
     return isChanging ? { at: command.at, remedy: 'leave out the time, random value or ID' } : [];
   });
-  const tokens = fieldsOf(tree).flatMap(({ names, at }) => {
+  const fields = fieldsOf(tree).flatMap(({ names, at }) => {
+    if (/^req(?:uests\.[^.]+)?\.TraceID$/.test(names.join('.'))) return { at, remedy: 'leave out the trace ID' };
     const source = names[0] === 'responses' ? nodes.findLast(({ namespace }) => namespace === names[1]) : undefined;
     const isFresh =
       source !== undefined && source.reuse === undefined && /^(?:access_?)?token$/i.test(names.at(-1) ?? '');
     return isFresh ? { at, remedy: 'fetch the token in a step with `reuse`' } : [];
   });
-  return [...calls, ...tokens];
+  return [...calls, ...fields];
 }

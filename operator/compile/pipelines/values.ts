@@ -5,7 +5,7 @@
 import { memoizedWalk } from '#proxy/common/primitives/schema/memoized-walk.ts';
 import { placeholderWarning } from '#operator/resources/validation/placeholder.ts';
 import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
-import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { type FilterSchema, isModuleAt } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import {
   isElsewhere,
@@ -149,17 +149,13 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
   const values: Record<string, FoundValue> = {};
   const missing: Diagnostic[] = [];
   const findings: Diagnostic[] = [];
-  const user: ValueUser = {
-    origin: filter.source.origin,
-    isCompiled,
-    isModule: filter.schema.runsModule === true,
-  };
   for (const { path, source, byText, holder } of uses) {
+    const user = { origin: filter.source.origin, isCompiled, isModule: isModuleAt(filter.schema, path) };
     const { object } = filter.place;
     const field = `${filter.place.path}.${formatPath(path)}`;
     const place = { object, path: `${field}.valueFrom` };
     const refused =
-      filter.schema.runsModule === true ? moduleRefusal(read, source, user.origin.namespace, place) : null;
+      user.isModule ? moduleRefusal(read, source, user.origin.namespace, place) : null;
     const found = refused ?? valueOf(read, source, user, place);
     if (!('cell' in found)) {
       missing.push(byText === true ? { ...found, path: field } : found);

@@ -191,6 +191,11 @@ export function meterSeries(kind: string, name: string): string {
 /** The results that a filter of this schema may return, including the empty one. */
 export type ResultOf<Schema extends { readonly results: readonly string[] }> = Schema['results'][number] | '';
 
+/** Whether the reference at `path` of a spec is the filter's code. The filter's other references are its settings. */
+export function isModuleAt({ runsModule }: Pick<FilterSchema, 'runsModule'>, path: readonly PropertyKey[]): boolean {
+  return runsModule === true && path[0] === 'module';
+}
+
 export function defineFilterSchema<S extends z.ZodObject, const R extends string = never>(
   schema: FilterSchema<S, R>,
 ): FilterSchema<S, R> {

@@ -2,6 +2,7 @@
 // and may be JavaScript.
 
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { isElsewhere, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Definition, Field, Filter, Values } from './public-types.ts';
@@ -43,7 +44,27 @@ export function readDefinition(value: unknown): OwnDefinition {
   return exported as unknown as OwnDefinition;
 }
 
-/** `given` is the `spec` of the manifest. */
+/** The texts of the fields that the module declares as secret, by name. No other field's reference is ever read. */
+export function readSecrets(
+  { spec: fields = {} }: OwnDefinition,
+  given: Readonly<Record<string, unknown>>,
+  read: (source: ValueSource) => string,
+): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(fields).flatMap(([name, field]) => {
+      const value = given[name];
+      if (!isSecret(field)) return [];
+      if (isElsewhere(value)) return [[name, read(value.valueFrom)]];
+      return typeof value === 'string' ? [[name, value]] : [];
+    }),
+  );
+}
+
+function isSecret(field: Field): boolean {
+  return field.type === 'string' && field.secret === true;
+}
+
+/** `given` is the `spec` of the manifest, with the texts of its secret fields. */
 export async function createFilter(
   definition: OwnDefinition,
   given: Readonly<Record<string, unknown>>,
@@ -85,14 +106,25 @@ function readSpec(
     throw new Error(`the module has no field \`${name}\`; ${hint}`);
   }
   const values = Object.fromEntries(
-    Object.entries(fields).map(([name, { type, default: otherwise }]) => {
+    Object.entries(fields).map(([name, field]) => {
+      const { type, default: otherwise } = field;
       const value = Object.hasOwn(given, name) ? given[name] : otherwise;
       if (value === undefined) throw new Error(`\`spec.${name}\` is missing; the module needs ${typeNames[type]}`);
-      if (!isOfType(value, type)) throw new Error(`\`spec.${name}\` must be ${typeNames[type]}`);
+      if (!isOfType(value, type)) throw new Error(`\`spec.${name}\` must be ${typeNames[type]}${referenceHint(field, value)}`);
       return [name, value];
     }),
   );
   return values as Values<Readonly<Record<string, Field>>>;
+}
+
+function referenceHint(field: Field, value: unknown): string {
+  if (!isMapping(value)) return '';
+  if (!isSecret(field))
+    return 'valueFrom' in value ? "; for `valueFrom`, the module must declare it as `{ type: 'string', secret: true }`" : '';
+  // The gateway has replaced every valid reference, so only `runFilter` passes one.
+  return isElsewhere(value)
+    ? '; in a unit test, pass the content of the Secret'
+    : ', or `{ valueFrom: { secretKeyRef: { name: NAME, key: KEY } } }`';
 }
 
 function isOfType(value: unknown, type: Field['type']): boolean {

@@ -8,7 +8,9 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { claimRejections } from '#proxy/common/process/contain.ts';
-import { createFilter, forgottenReturn, readDefinition, readResult } from './definition.ts';
+import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
+import { sourceId, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { createFilter, forgottenReturn, readDefinition, readResult, readSecrets } from './definition.ts';
 import { framesOf, importedPlaceOf, isOfModule, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
 import type { Filter } from './public-types.ts';
@@ -23,17 +25,26 @@ export const custom = defineFilter({
     const name = moduleName(spec.module);
     // A module from a ConfigMap has no file, and finds packages from the working directory.
     const file = scope.fileOf(source) || path.resolve(name.replaceAll('/', '_'));
-    const placed = (error: unknown): Error => withPlace(error, { name, file, placeOf });
+    let secrets: Readonly<Record<string, string>> = {};
+    const placed = (error: unknown): Error => withPlace(error, { name, file, placeOf }, Object.values(secrets));
     try {
       const definition = readDefinition(await loadModule({ file, text }));
       const { results = [] } = definition;
-      const own = await createFilter(definition, spec.spec, scope);
+      secrets = readSecrets(definition, spec.spec, (valueFrom) => secretText(scope, valueFrom));
+      const own = await createFilter(definition, { ...spec.spec, ...secrets }, scope);
       return new CustomInstance(own, { spec, scope, file, placed, results, readsBodies: bodyCall.test(text) });
     } catch (error) {
       throw placed(error);
     }
   },
 });
+
+/** Trims the text, because editors and `echo` add a line break. Refuses an empty key, with which anybody could sign. */
+function secretText(scope: FilterScope, valueFrom: ValueSource): string {
+  const text = fileText(scope.bytes({ valueFrom })).trim();
+  if (text === '') throw new Error(`${sourceId(valueFrom)} is empty; store the value there`);
+  return text;
+}
 
 /** What a module does is only known when it runs, which is too late to ask the server for a whole response. */
 const bodyCall = /\.(?:text|bytes)\(\)/;
@@ -88,8 +99,10 @@ class CustomInstance implements FilterInstance {
   }
 
   /** Response hooks run after the filter has returned, so the pipeline does not add its name to their errors. */
-  private readonly placedHook = (error: unknown): Error =>
-    new Error(`filter ${this.scope.name}: ${this.placed(error).message}`, { cause: error });
+  private readonly placedHook = (error: unknown): Error => {
+    const { message, cause } = this.placed(error);
+    return new Error(`filter ${this.scope.name}: ${message}`, { cause });
+  };
 
   /** Runs while a change is committed. An error here would crash the thread, and again with every later version. */
   dispose(): void {
@@ -128,13 +141,14 @@ interface LoadedModule {
   readonly placeOf: Bundle['placeOf'];
 }
 
-/** Returns the error annotated with the file and line where it was thrown. */
-function withPlace(error: unknown, { name, file, placeOf }: LoadedModule): Error {
+/** Returns the error annotated with the file and line where it was thrown, and without the filter's secrets. */
+function withPlace(error: unknown, { name, file, placeOf }: LoadedModule, secrets: readonly string[]): Error {
   const frames = framesOf(error, file);
   const place = placeOf === undefined ? frames[0] && { file: name, line: frames[0][0] } : placeOf(frames);
-  const message = messageOf(error).replaceAll(file, name);
+  const message = secrets.reduce(withoutValue, messageOf(error).replaceAll(file, name));
   const parts = [place == null ? name : `${place.file}:${place.line}`, importedPlaceOf(error, file), message];
-  return new Error(parts.filter((part) => part !== '').join(': '), { cause: error });
+  // Logging an error also logs its cause, which is not redacted.
+  return new Error(parts.filter((part) => part !== '').join(': '), secrets.length === 0 ? { cause: error } : {});
 }
 
 // Handles promises that a module does not await, as in `void fetch(url)`. Their rejection is logged for the module,

@@ -41,6 +41,10 @@ export class OwnContext implements Context {
     return this.ctx.requestId;
   }
 
+  get traceId(): string {
+    return this.ctx.trace?.traceId ?? '';
+  }
+
   get sentTarget(): string {
     return this.ctx.sentTarget;
   }

@@ -11,7 +11,12 @@
 
 /** A field of the filter's `spec`. One without `default` is required. */
 export type Field =
-  | { readonly type: 'string'; readonly default?: string }
+  | {
+      readonly type: 'string';
+      readonly default?: string;
+      /** The manifest may take the text from a Secret with `valueFrom`. The text is removed from the filter's errors. */
+      readonly secret?: boolean;
+    }
   | { readonly type: 'number'; readonly default?: number }
   | { readonly type: 'boolean'; readonly default?: boolean }
   | { readonly type: 'string[]'; readonly default?: readonly string[] }
@@ -82,6 +87,8 @@ export interface Context {
   readonly clientAddress: string;
   /** As in the access log. */
   readonly requestId: string;
+  /** As in the access log. Empty unless the gateway traces the request. */
+  readonly traceId: string;
   /** Path and query as the client sent them, before any rewrite. */
   readonly sentTarget: string;
   /**

@@ -8,6 +8,7 @@ import { map, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import {
   namesSource,
   sourced,
+  sourcedOrAny,
   type SourcedText,
   type ValueSource,
 } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -32,7 +33,7 @@ const spec = z.strictObject({
     ),
     moduleSource,
   ),
-  spec: map(z.unknown().meta({ description: 'Any value.' }), 256, 'Fields that the module declares.').default({}),
+  spec: map(sourcedOrAny('Any value.'), 256, 'Fields that the module declares. Only those with `secret: true` take `valueFrom`.').default({}),
   timeout: durationField('How long the filter may take for a request; then the client gets 500.').default('30s'),
 });
 

@@ -8,7 +8,7 @@ import type { Node, Operand, Pipeline, Tree } from '#proxy/toolkit/template/tree
 const messageRoots = new Set(['req', 'requests', 'resp', 'responses', 'params', 'claims']);
 /** These fields are escaped already, or can only hold characters that are harmless in a URL. */
 const harmlessFields = new Set(
-  'URL RawQuery RawPath EscapedPath RequestURI String Encode SentTarget Host Method StatusCode ContentLength'.split(
+  'URL RawQuery RawPath EscapedPath RequestURI String Encode SentTarget TraceID Host Method StatusCode ContentLength'.split(
     ' ',
   ),
 );

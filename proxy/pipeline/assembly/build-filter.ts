@@ -78,7 +78,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   };
   const fail = (error: unknown): never => {
     scope.dispose();
-    // A module's source is not secret, and its error messages need to quote it.
+    // A module's source is not secret, and its error messages need to quote it. The filter redacts its own Secrets.
     const secrets = (definition.schema.runsModule ?? definition.schema.hasBinaryValues) === true ? noValues : values;
     throw new PipelineBuildError(`${path}.spec`, messageWithout(secrets, error), {
       ...causeOf(secrets, error),

@@ -111,6 +111,17 @@ await test('a filter changes request and response', async () => {
   await assert.rejects(runFilter(filter, '/', { spec: { prefx: '' } }), /did you mean `prefix`/);
 });
 
+await test('a filter gets the content of a Secret, and the trace ID', async () => {
+  const filter = {
+    spec: { key: { type: 'string', secret: true } },
+    create: ({ key }) => ({ handle: (ctx) => ctx.respond({ body: `${key} ${ctx.traceId}` }) }),
+  };
+  const { response } = await runFilter(filter, '/', { spec: { key: 'k1' }, traceId: 'abc' });
+  assert.equal(await response.text(), 'k1 abc');
+  const key = { valueFrom: { secretKeyRef: { name: 'hook', key: 'key' } } };
+  await assert.rejects(runFilter(filter, '/', { spec: { key } }), /pass the content of the Secret/);
+});
+
 const filterOf = (handle) => ({ results: ['old'], create: () => ({ handle }) });
 
 await test('a filter reads the compressed response of an earlier one', async () => {

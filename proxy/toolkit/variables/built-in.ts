@@ -22,6 +22,7 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['escaped_request_uri', ({ target }) => forParameter(target)],
   ['easegress_normalized_path', ({ request }) => escapePath(normalizedPathOf(request.target))],
   ['easegress_sent_target', ({ ctx }) => ctx.sentTarget],
+  ['easegress_trace_id', ({ ctx }) => ctx.trace?.traceId ?? ''],
   ['easegress_forwarded_host', ({ request }) => forwardedHost(request.headers)],
   ['easegress_route', ({ ctx }) => parseGatewayRule(ctx.ruleUnit).route],
   ['easegress_listener', ({ ctx }) => parseGatewayRule(ctx.ruleUnit).listener],

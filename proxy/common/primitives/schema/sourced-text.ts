@@ -40,6 +40,7 @@ export type SourcedText = string | { readonly valueFrom: ValueSource };
 /** The `format` in the meta of a sourced field, with and without Secrets. */
 export const sourcedFormat = 'text or `valueFrom`';
 export const openFormat = 'text or `valueFrom` without Secrets';
+export const sourcedAnyFormat = 'any or `valueFrom`';
 export const sourcedListFormat = 'text, list of text or `valueFrom`';
 
 /**
@@ -56,6 +57,11 @@ export function sourcedOrList(inline: z.ZodString, maxItems: number): z.ZodType<
   return z
     .union([inline, z.array(inline).max(maxItems), elsewhere])
     .meta({ ...inline.meta(), format: sourcedListFormat });
+}
+
+/** A value of any type, or a reference. The filter must decide which of these fields may get the referenced text. */
+export function sourcedOrAny(description: string): z.ZodType {
+  return z.union([elsewhere, z.unknown()]).meta({ description, format: sourcedAnyFormat });
 }
 
 const naming = new WeakMap<z.ZodType, (text: string) => ValueSource | null>();
