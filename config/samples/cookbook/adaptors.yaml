@@ -30,8 +30,8 @@ metadata:
 spec:
   flow:
     - filter: adapt-request
-    - filter: proxy
     - filter: adapt-response
+    - filter: proxy
   filters:
     - name: adapt-request
       kind: RequestAdaptor
@@ -50,7 +50,8 @@ spec:
             - url: http://127.0.0.1:9001
     - name: adapt-response
       kind: ResponseAdaptor
-      header:
+      # Before the Proxy, `finalHeader` also changes errors. A filter after the Proxy would not run for a 500.
+      finalHeader:
         set:
           Server: shop
         add:

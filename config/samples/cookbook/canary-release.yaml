@@ -108,7 +108,7 @@ spec:
         - servers:
             - url: http://127.0.0.1:9004/notify-v1
     - name: build-response
-      kind: ResponseBuilder
-      template: |
-        body: |
-          {{mergeObject .responses.order.JSONBody .responses.notify.JSONBody | toRawJson}}
+      kind: JSONMerger
+      parts:
+        - namespace: notify
+        - namespace: order

@@ -33,16 +33,16 @@ metadata:
 spec:
   flow:
     - filter: has-feed
-    - filter: ask-for-feed
-      namespace: rss
     - filter: feeds
       namespace: rss
-    - filter: unpack
-      namespace: rss
+      request:
+        path: /feed2json/convert
+        query: { url: '{{ .req.Header.Get "X-Rss-Url" | coalesce }}' }
     - filter: write-message
       namespace: slack
     - filter: chat
       namespace: slack
+      jumpIf: { unavailable: build-response }
     - filter: build-response
   filters:
     - name: has-feed
@@ -50,10 +50,6 @@ spec:
       headers:
         X-Rss-Url:
           regexp: ^https?://.+$
-    - name: ask-for-feed
-      kind: RequestBuilder
-      template: |
-        url: /feed2json/convert?url={{index (index .requests.DEFAULT.Header "X-Rss-Url") 0 | urlquery}}
     - name: feeds
       kind: Proxy
       pools:
@@ -61,9 +57,6 @@ spec:
             policy: roundRobin
           servers:
             - url: http://127.0.0.1:9004
-    - name: unpack
-      kind: ResponseAdaptor
-      decompress: gzip
     - name: write-message
       kind: RequestBuilder
       template: |

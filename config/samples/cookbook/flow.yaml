@@ -38,8 +38,7 @@ spec:
       kind: Validator
       headers:
         Content-Type:
-          values:
-            - application/json
+          regexp: ^application/json *(;|$)
     - name: add-plan
       kind: RequestAdaptor
       header:
@@ -69,8 +68,7 @@ spec:
       kind: Validator
       headers:
         Content-Type:
-          values:
-            - application/json
+          regexp: ^application/json *(;|$)
     - name: add-plan
       kind: RequestAdaptor
       header:

@@ -10,14 +10,14 @@
 #     server gets X-Full-Host: header-variables.localhost:8080
 #     server gets X-Key: k1
 #     server gets X-Version: v1
-#     server gets X-User: anonymous
+#     server gets X-Claimed-User: anonymous
 #     server gets X-Session: none
 #     server gets X-Earlier-Proxies: none
 #     server gets X-Backend-Url: http://header-variables.localhost-backend/users/7
 #     server gets X-Summary: GET /users/7 HTTP/1.1 from 127.0.0.1
 #     server gets no X-Api-Key
 #   curl -u ada:secret -H 'Cookie: theme=dark; session=s1' 'http://header-variables.localhost:8080/?version=v3'
-#     server gets X-User: ada
+#     server gets X-Claimed-User: ada
 #     server gets X-Session: s1
 #     server gets X-Version: v3
 apiVersion: easegress.megaease.com/v1alpha1
@@ -42,7 +42,8 @@ spec:
             X-Key: $http_x_api_key
             # After the colon: the default, used if there is no value.
             X-Version: ${arg_version:v1}
-            X-User: ${remote_user:anonymous}
+            # The password is not checked here, so the server must not trust this name.
+            X-Claimed-User: ${remote_user:anonymous}
             X-Session: ${cookie_session:none}
             X-Earlier-Proxies: ${http_x_forwarded_for:none}
             X-Backend-Url: ${scheme}://${host}-backend${uri}

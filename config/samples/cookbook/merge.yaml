@@ -19,23 +19,18 @@ metadata:
   name: merge
 spec:
   flow:
-    - filter: copy-request
-      namespace: users
-    - filter: copy-request
-      namespace: orders
-    - filter: copy-request
-      namespace: profile
+    # A node with a `request` ends the flow unless its service answers with 2xx.
     - filter: users
       namespace: users
+      request: { path: /api, copyHeaders: [Authorization] }
     - filter: orders
       namespace: orders
+      request: { path: /api, copyHeaders: [Authorization] }
     - filter: profile
       namespace: profile
+      request: { path: /api, copyHeaders: [Authorization] }
     - filter: build-response
   filters:
-    - name: copy-request
-      kind: RequestBuilder
-      sourceNamespace: DEFAULT
     - name: users
       kind: Proxy
       pools:

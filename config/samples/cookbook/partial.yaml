@@ -53,16 +53,20 @@ spec:
         - servers:
             # Nobody listens on this port.
             - url: http://127.0.0.1:9009
+          # Without a timeout, a service that hangs would hold up the whole response.
+          timeout: 1s
     - name: orders
       kind: Proxy
       pools:
         - servers:
             - url: http://127.0.0.1:9004/orders
+          timeout: 1s
     - name: profile
       kind: Proxy
       pools:
         - servers:
             - url: http://127.0.0.1:9004/profile
+          timeout: 1s
     - name: build-response
       kind: ResponseBuilder
       template: |
@@ -101,11 +105,13 @@ spec:
       pools:
         - servers:
             - url: http://127.0.0.1:9009
+          timeout: 1s
     - name: orders
       kind: Proxy
       pools:
         - servers:
             - url: http://127.0.0.1:9009
+          timeout: 1s
     - name: build-response
       kind: ResponseBuilder
       template: |

@@ -172,8 +172,8 @@ spec:
             "reply_to_message_id": {{$msg.message_id}},
             "text": "{{- range $ns, $resp := $.responses -}}
               {{- if not (get $.data.PIPELINE $ns)}}{{continue}}{{end -}}
-              {{- if and $.requests.extract.JSONBody.exclude (eq $resp.JSONBody.SourceLanguageCode $resp.JSONBody.TargetLanguageCode)}}{{continue}}{{end -}}
-              {{- $lang := get $.data.PIPELINE $resp.JSONBody.TargetLanguageCode -}}
+              {{- if and $.requests.extract.JSONBody.exclude (eq $resp.JSONBody.SourceLanguageCode $ns)}}{{continue}}{{end -}}
+              {{- $lang := get $.data.PIPELINE $ns -}}
               {{print $lang.text}}: {{printf "%s " (or $resp.JSONBody.TranslatedText $lang.fallback) | jsonEscape}}
             {{- end}}"
           }
