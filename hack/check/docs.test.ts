@@ -8,7 +8,7 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { docsCommand } from '#operator/commands/docs.ts';
 import { parseObject } from '#test/support/extensions.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
-import { fencedBlocks, manualPages, shellBlocks } from './readme-run.ts';
+import { applyDiff, fencedBlocks, manualPages, shellBlocks } from './readme-run.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const manual = manualPages(root);
@@ -70,7 +70,7 @@ it('packs every file that the README and the index link to', () => {
 });
 
 it('shows only valid objects', () => {
-  const blocks = manual.flatMap((page) => fencedBlocks(read(page)).map(({ text }) => ({ page, text })));
+  const blocks = [...manual, 'site/first-screen.md'].flatMap((page) => fencedBlocks(read(page)).map(({ text }) => ({ page, text })));
   // Skip docs/internals, whose example defines a kind that the product does not have.
   const whole = blocks.filter(
     ({ page, text }) => !page.includes('internals') && /^(#.*\n)?apiVersion: easegress/.test(text),
@@ -82,6 +82,20 @@ it('shows only valid objects', () => {
   );
   expect(whole.length).toBeGreaterThan(20);
   expect(findings).toEqual([]);
+});
+
+describe('the tutorial', () => {
+  const blocks = fencedBlocks(read('docs/start/tutorial.md')).filter(({ language }) => /yaml|diff/.test(language));
+
+  it('has YAML that the site shows without scrolling, in a window of 1366 pixels', () => {
+    expect(blocks.flatMap(({ text }) => text.split('\n')).filter((line) => line.length > 68)).toEqual([]);
+  });
+
+  it('ends with the file that its steps produce', () => {
+    const [first, ...diffs] = blocks.map(({ text }) => text).filter((text) => text.includes('# shop/api.yaml'));
+    const finished = diffs.pop();
+    expect(diffs.reduce(applyDiff, `${first}\n`)).toBe(`${finished}\n`);
+  });
 });
 
 it('has every page that a message names, and messages name no file of the source', () => {

@@ -104,13 +104,17 @@ exec '${process.execPath}' '${root}/hack/launcher/easegress.js' "$@"
 
 function save(file: string, { language, text }: Block): void {
   mkdirSync(path.dirname(file), { recursive: true });
-  if (language !== 'diff') return writeFileSync(file, `${text}\n`);
-  const lines = text.split('\n').slice(1);
+  writeFileSync(file, language === 'diff' ? applyDiff(readFileSync(file, 'utf8'), text) : `${text}\n`);
+}
+
+/** `diff` is the text of a block, whose first line names the file. */
+export function applyDiff(content: string, diff: string): string {
+  const lines = diff.split('\n').slice(1);
   const without = (sign: string): string =>
     lines.flatMap((line) => (line.startsWith(sign) ? [] : [`${line.slice(1)}\n`])).join('');
-  const parts = readFileSync(file, 'utf8').split(without('+'));
-  if (parts.length !== 2) throw new Error(`the lines around the change occur ${parts.length - 1} times in ${file}`);
-  return writeFileSync(file, parts.join(without('-')));
+  const parts = content.split(without('+'));
+  if (parts.length !== 2) throw new Error(`the lines around the change occur ${parts.length - 1} times in the file`);
+  return parts.join(without('-'));
 }
 
 /** A saved file takes a moment to be served, so a block with expected lines may be repeated. */

@@ -33,11 +33,15 @@ export default defineConfig({
     outline: [2, 3],
     search: {
       provider: 'local',
-      // Most readers use the gateway, so pages for contributors come last. The browser gets this function as text.
+      // Most readers use the gateway, so guides come first, and pages for contributors last.
+      // The browser gets this function as text.
       options: {
         miniSearch: {
           searchOptions: {
-            boostDocument: (id) => (/\/(internals|test|operator|proxy)\/|CHANGELOG/.test(id) ? 0.5 : 1),
+            boostDocument: (id) => {
+if (id.includes('/guides/')) return 1.5;
+return /\/(internals|test|operator|proxy)\/|CHANGELOG/.test(id) ? 0.5 : 1;
+},
           },
         },
       },

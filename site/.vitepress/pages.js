@@ -86,7 +86,15 @@ function markdownOf(source, files) {
     return heading + names.map((name) => (isLinked(name) ? `- [${name}](${name})` : `- \`${name}\``)).join('\n');
   }
   const text = readFileSync(path.join(repository, source), 'utf8');
+  if (source === 'README.md') return homePage(text);
   if (source.endsWith('.md')) return text;
   const fence = '`'.repeat(6);
   return `${heading}${fence}${languages[path.extname(source)] ?? 'text'}\n${text.trimEnd()}\n${fence}\n`;
+}
+
+/** Puts a pipeline and the console below the README's title and first paragraph. style.css sets them side by side. */
+function homePage(readme) {
+  const firstScreen = readFileSync(path.join(repository, 'site/first-screen.md'), 'utf8').replaceAll('](../', '](');
+  const paragraphs = readme.split('\n\n').toSpliced(2, 0, firstScreen);
+  return `---\naside: false\npageClass: home-page\n---\n\n${paragraphs.join('\n\n')}`;
 }
