@@ -222,7 +222,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 spec:
                   type: object
-                  description: Fields that the module declares.
+                  description: 'Fields that the module declares. Only those with `secret: true` take `valueFrom`.'
                   maxProperties: 256
                   additionalProperties:
                     description: Any value.

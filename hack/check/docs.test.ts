@@ -70,7 +70,9 @@ it('packs every file that the README and the index link to', () => {
 });
 
 it('shows only valid objects', () => {
-  const blocks = [...manual, 'site/first-screen.md'].flatMap((page) => fencedBlocks(read(page)).map(({ text }) => ({ page, text })));
+  const blocks = [...manual, 'site/first-screen.md'].flatMap((page) =>
+    fencedBlocks(read(page)).map(({ text }) => ({ page, text })),
+  );
   // Skip docs/internals, whose example defines a kind that the product does not have.
   const whole = blocks.filter(
     ({ page, text }) => !page.includes('internals') && /^(#.*\n)?apiVersion: easegress/.test(text),

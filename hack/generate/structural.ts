@@ -7,7 +7,12 @@ import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { metaOf, shapeOf, walkFields } from '#proxy/common/primitives/schema/shape.ts';
 import { flagOrListFormat } from '#proxy/filters/open-api-validator/schema.ts';
-import { openFormat, sourcedAnyFormat, sourcedFormat, sourcedListFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
+import {
+  openFormat,
+  sourcedAnyFormat,
+  sourcedFormat,
+  sourcedListFormat,
+} from '#proxy/common/primitives/schema/sourced-text.ts';
 import { filterSchema } from '#operator/resources/pipeline/filter.ts';
 import { filterEntrySchema } from '#operator/resources/pipeline/pipeline.ts';
 
@@ -73,7 +78,9 @@ export function structuralSchema(schema: z.ZodType, path: string, filterFields =
 function convert(node: Structural, path: string): Structural {
   if (node['x-kubernetes-int-or-string'] === true) return intOrString(node);
   // These fields take either a string or a mapping, or either a boolean or a list. No structural type allows such a choice.
-  if ([sourcedFormat, sourcedAnyFormat, sourcedListFormat, openFormat, flagOrListFormat].includes(String(node['format']))) {
+  if (
+    [sourcedFormat, sourcedAnyFormat, sourcedListFormat, openFormat, flagOrListFormat].includes(String(node['format']))
+  ) {
     return { description: node['description'], [keep]: true };
   }
   if (Array.isArray(node['oneOf'])) return choice(node, node['oneOf'] as Structural[], path);

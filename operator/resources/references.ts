@@ -138,7 +138,11 @@ function filtersIn(kind: string, spec: RawObject['spec'], at: SourceUse['path'] 
 function sourcesOf({ filter, at }: PlacedFilter): readonly SourceUse[] {
   const schema = filterSchemas.get(String(filter['kind']));
   if (schema === undefined) return [];
-  return sourcesIn(schema.spec, filter).map((use) => ({ ...use, ...(isModuleAt(schema, use.path) && { code: 'filter' as const }), path: [...at, ...use.path] }));
+  return sourcesIn(schema.spec, filter).map((use) => ({
+    ...use,
+    ...(isModuleAt(schema, use.path) && { code: 'filter' as const }),
+    path: [...at, ...use.path],
+  }));
 }
 
 /** The mappings in an unvalidated list. */

@@ -39,9 +39,9 @@ export default defineConfig({
         miniSearch: {
           searchOptions: {
             boostDocument: (id) => {
-if (id.includes('/guides/')) return 1.5;
-return /\/(internals|test|operator|proxy)\/|CHANGELOG/.test(id) ? 0.5 : 1;
-},
+              if (id.includes('/guides/')) return 1.5;
+              return /\/(internals|test|operator|proxy)\/|CHANGELOG/.test(id) ? 0.5 : 1;
+            },
           },
         },
       },

@@ -154,8 +154,7 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
     const { object } = filter.place;
     const field = `${filter.place.path}.${formatPath(path)}`;
     const place = { object, path: `${field}.valueFrom` };
-    const refused =
-      user.isModule ? moduleRefusal(read, source, user.origin.namespace, place) : null;
+    const refused = user.isModule ? moduleRefusal(read, source, user.origin.namespace, place) : null;
     const found = refused ?? valueOf(read, source, user, place);
     if (!('cell' in found)) {
       missing.push(byText === true ? { ...found, path: field } : found);

@@ -110,7 +110,8 @@ function readSpec(
       const { type, default: otherwise } = field;
       const value = Object.hasOwn(given, name) ? given[name] : otherwise;
       if (value === undefined) throw new Error(`\`spec.${name}\` is missing; the module needs ${typeNames[type]}`);
-      if (!isOfType(value, type)) throw new Error(`\`spec.${name}\` must be ${typeNames[type]}${referenceHint(field, value)}`);
+      if (!isOfType(value, type))
+        throw new Error(`\`spec.${name}\` must be ${typeNames[type]}${referenceHint(field, value)}`);
       return [name, value];
     }),
   );
@@ -120,7 +121,9 @@ function readSpec(
 function referenceHint(field: Field, value: unknown): string {
   if (!isMapping(value)) return '';
   if (!isSecret(field))
-    return 'valueFrom' in value ? "; for `valueFrom`, the module must declare it as `{ type: 'string', secret: true }`" : '';
+    return 'valueFrom' in value
+      ? "; for `valueFrom`, the module must declare it as `{ type: 'string', secret: true }`"
+      : '';
   // The gateway has replaced every valid reference, so only `runFilter` passes one.
   return isElsewhere(value)
     ? '; in a unit test, pass the content of the Secret'

@@ -33,7 +33,11 @@ const spec = z.strictObject({
     ),
     moduleSource,
   ),
-  spec: map(sourcedOrAny('Any value.'), 256, 'Fields that the module declares. Only those with `secret: true` take `valueFrom`.').default({}),
+  spec: map(
+    sourcedOrAny('Any value.'),
+    256,
+    'Fields that the module declares. Only those with `secret: true` take `valueFrom`.',
+  ).default({}),
   timeout: durationField('How long the filter may take for a request; then the client gets 500.').default('30s'),
 });
 

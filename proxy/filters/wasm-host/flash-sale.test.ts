@@ -15,7 +15,13 @@ async function sale(startTime: string) {
   return (name: string) => bench.send('/', { headers: HeaderList.of(['Authorization', name]) }).result;
 }
 
-it.each(['2030-11-29T09:00:00Z', '2030-11-29 09:00:00Z', '2030-11-29T09:00:00.000Z', '2030-11-29T14:30+05:30', '2030-11-28 23:00:00-10:00'])('opens exactly at %s', async (startTime) => {
+it.each([
+  '2030-11-29T09:00:00Z',
+  '2030-11-29 09:00:00Z',
+  '2030-11-29T09:00:00.000Z',
+  '2030-11-29T14:30+05:30',
+  '2030-11-28 23:00:00-10:00',
+])('opens exactly at %s', async (startTime) => {
   const order = await sale(startTime);
   const now = vi.spyOn(Date, 'now').mockReturnValue(Date.UTC(2030, 10, 29, 9) - 1);
   onTestFinished(() => now.mockRestore());
@@ -24,7 +30,17 @@ it.each(['2030-11-29T09:00:00Z', '2030-11-29 09:00:00Z', '2030-11-29T09:00:00.00
   expect(order('ada')).toBe('');
 });
 
-it.each(['', '2020-11-29', '2020-11-29T09:00:00', '2020-11-29 09:00 PM', '29.11.2020 09:00Z', '2020-29-11T09:00:00Z', '2020-02-30T09:00:00Z', '2020-11-29T09:00:00+0100', '2020-11-29T09:00:00+80:00'])('stays closed with the unclear start %j', async (startTime) => {
+it.each([
+  '',
+  '2020-11-29',
+  '2020-11-29T09:00:00',
+  '2020-11-29 09:00 PM',
+  '29.11.2020 09:00Z',
+  '2020-29-11T09:00:00Z',
+  '2020-02-30T09:00:00Z',
+  '2020-11-29T09:00:00+0100',
+  '2020-11-29T09:00:00+80:00',
+])('stays closed with the unclear start %j', async (startTime) => {
   expect((await sale(startTime))('ada')).toBe('wasmError');
 });
 

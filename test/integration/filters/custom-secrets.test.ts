@@ -54,7 +54,9 @@ it.each([
   ['a module that fails with its Secret', { url: reference, text: 'fail' }, canary, 'cannot use <redacted>'],
 ])('refuses %s', async (_title, spec, value, message) => {
   await using world = await start(spec, secret(value));
-  await world.until('the pipeline is rejected', () => world.condition('Pipeline own', 'Programmed').message.includes(message));
+  await world.until('the pipeline is rejected', () =>
+    world.condition('Pipeline own', 'Programmed').message.includes(message),
+  );
   expect((await world.get(port, '/')).status).toBe(503);
   expect(inspect([world.logs, world.printed], { depth: null })).not.toContain(canary);
 });
@@ -79,5 +81,8 @@ it('keeps the Secret out of the errors of requests', async () => {
 
 it('treats a file in `spec` as a Secret, and not as code to bundle', () => {
   const uses = filterSources('Filter', own({ url: { valueFrom: { file: 'hook.url' } } }));
-  expect(uses.map(({ code, holder }) => ({ code, holder }))).toEqual([{ code: 'filter', holder: 'ConfigMap' }, { holder: 'Secret' }]);
+  expect(uses.map(({ code, holder }) => ({ code, holder }))).toEqual([
+    { code: 'filter', holder: 'ConfigMap' },
+    { holder: 'Secret' },
+  ]);
 });
