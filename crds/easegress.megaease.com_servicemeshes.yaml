@@ -488,7 +488,7 @@ spec:
                                           type: string
                                           minLength: 1
                                           maxLength: 256
-                                          description: Counts by this claim of the JWT that an earlier Validator has verified, such as `sub` or `org.id`.
+                                          description: Counts by this claim that an earlier Validator or OIDCAdaptor has verified, such as `sub` or `org.id`.
                                       description: Gives each client its own limit. Requests without the header, cookie or claim are counted by client address.
                                       x-kubernetes-preserve-unknown-fields: true
                                   required:

@@ -22,6 +22,7 @@ import type { OriginalRequest } from './original-request.ts';
 import type { Background } from './background.ts';
 import type { Claims } from './claims.ts';
 import type { DataThread } from './data-thread.ts';
+import type { RouteStage } from '#proxy/common/contract/logins/later-rules.ts';
 import type { LoginState } from './login-state.ts';
 import type { Packet } from './packet.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -359,6 +360,14 @@ export interface FilterScope {
   cacheStore(): object;
 }
 
+/** What a login knows of the pipeline around its node. */
+export interface LoginLinks {
+  /** The rest of the flow. */
+  readonly stage: RouteStage;
+  /** The filter that `bearer` names, and the headers in which that filter names the user, in lower case. */
+  readonly bearer: { readonly filter: FilterInstance; readonly headers: readonly string[] } | null;
+}
+
 export interface FilterInstance<R extends string = string> extends HasStates {
   /** The valid keys of `jumpIf` besides ``, if only the instance knows them. */
   readonly results?: readonly string[];
@@ -382,6 +391,8 @@ export interface FilterInstance<R extends string = string> extends HasStates {
    * once the response is ready.
    */
   renderError?(request: FailedRequest, response: PipelineResponse, done: () => void): boolean;
+  /** For a login: returns what runs at one node. An instance outlives edits of the other filters, so it must not keep `links`. */
+  link?(links: LoginLinks): FilterInstance<R>;
   /** Takes over state from the instance with the same name and kind in the previous version. */
   inherit?(previous: FilterInstance): void;
   /** Called when it goes live. If the change is abandoned, the instance is disposed without this call. */

@@ -7,6 +7,7 @@
 
 import { chargeTo } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { meets, type Outlook } from '#proxy/common/contract/logins/later-rules.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -53,6 +54,7 @@ export interface PipelineParts {
   /** As in PipelineTraits; absent for branches. */
   readonly hash?: string;
   readonly identifyingFilters?: number;
+  readonly outlook?: Outlook;
 }
 
 /** A former version of an upstream, which stays usable until release(). */
@@ -75,6 +77,8 @@ export class PipelineInstance implements RunningFlow {
   readonly data: Readonly<Record<string, unknown>>;
   readonly hash: string;
   readonly identifyingFilters: number;
+  /** Tells the logins of earlier pipelines whether this one checks claims. */
+  readonly outlook: Outlook;
   readonly caches: boolean;
   readonly edge: Edge | null;
   readonly reroutes: boolean;
@@ -94,6 +98,7 @@ export class PipelineInstance implements RunningFlow {
     this.filters = parts.filters;
     this.hash = parts.hash ?? '';
     this.identifyingFilters = parts.identifyingFilters ?? 0;
+    this.outlook = parts.outlook ?? meets.opening;
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
     this.edge = parts.filters.map(({ instance }) => instance.edge).reduce(prevailingEdge, null);
     this.reroutes = parts.filters.some(({ instance }) => instance.reroutes === true);
@@ -162,9 +167,9 @@ export class PipelineInstance implements RunningFlow {
 
   /** Another instance with the same filters, which counts its own requests. The caller must release() it once. */
   copy(): PipelineInstance {
-    const { name, title, nodes, data, now, hash, identifyingFilters } = this;
+    const { name, title, nodes, data, now, hash, identifyingFilters, outlook } = this;
     const filters = this.filters.map((filter) => filter.retain());
-    return new PipelineInstance({ name, title, nodes, filters, data, now, hash, identifyingFilters });
+    return new PipelineInstance({ name, title, nodes, filters, data, now, hash, identifyingFilters, outlook });
   }
 
   /** The version of `pool` for this instance's requests. Undefined if that is still the current version. */

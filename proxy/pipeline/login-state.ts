@@ -1,11 +1,17 @@
 // What the filters that authenticate a request tell each other, the caches and the access log. A request has one such
 // state for all of its pipelines and branches. It is created on first use.
 
+import { type PublicPathUse, publicPathUse, type RouteStage } from '#proxy/common/contract/logins/later-rules.ts';
 import type { OriginalRequest } from './original-request.ts';
 
 export interface Cookie {
   readonly name: string;
   readonly value: string;
+}
+
+export interface StagedRoute {
+  /** The pipelines between the request and its backend. Absent outside the routes of HTTP. */
+  routeStages?(): readonly RouteStage[];
 }
 
 export class LoginState {
@@ -19,6 +25,15 @@ export class LoginState {
   publicIn = '';
   /** The IDs of the filters that could have identified the client, but have let the request pass without a check. */
   private waived: Set<string> | null = null;
+  private readonly route: StagedRoute;
+
+  constructor(route: StagedRoute) {
+    this.route = route;
+  }
+
+  publicPathUse(login: RouteStage): PublicPathUse {
+    return publicPathUse(login, this.route.routeStages?.() ?? []);
+  }
 
   waive(filterId: string): void {
     (this.waived ??= new Set()).add(filterId);

@@ -3,6 +3,7 @@
 // A throw rejects this unit and does not affect running pipelines.
 
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { type FilterLookup, outlookOf } from '#proxy/common/contract/logins/later-rules.ts';
 import { nodeIds } from '#proxy/common/contract/units/flow.ts';
 import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
 import { PipelineBuildError } from './assembly/build-error.ts';
@@ -40,11 +41,20 @@ export function preparePipeline(
     const data = Object.keys(content.data).length === 0 ? noData : deepFreeze(structuredClone(content.data));
     const pipeline = { name: unit.name, title: content.title, data, now: deps.now };
     const steps = { createStep: deps.createStep, siblings: { readsClientBody: false }, ids: nodeIds(flow) };
+    const specs = new Map(content.filters.map(({ name, spec }) => [name, spec]));
+    const filterOf: FilterLookup = (name) => {
+      const schema = schemas.get(name);
+      return schema && { schema, spec: specs.get(name) ?? {} };
+    };
+    // A login and the filter that it runs for bearer tokens make one check, which a public path waives as a whole.
+    const bearers = new Set(content.filters.map(({ name, spec }) => schemas.get(name)?.authentication?.(spec).bearer));
     return new PipelineInstance({
       ...pipeline,
       hash: unit.hash,
-      identifyingFilters: filters.filter(({ kind }) => deps.filters.get(kind)?.schema.identifies === true).length,
-      nodes: buildNodes(flow, { schemas, held, timer: deps.timer, pipeline, ...steps }),
+      identifyingFilters: filters.filter(({ name }) => schemas.get(name)?.identifies === true && !bearers.has(name))
+        .length,
+      outlook: outlookOf(flow, filterOf),
+      nodes: buildNodes(flow, { wholeFlow: flow, schemas, filterOf, held, timer: deps.timer, pipeline, ...steps }),
       // The copy has no spare capacity.
       filters: filters.slice(),
     });

@@ -13,7 +13,7 @@ import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
 import type { SideEffects } from './side-effects.ts';
 import type { FailedBranch, PipelineRequest, RequestContext, RouteCaptures, RoutePath } from './filter.ts';
-import { LoginState } from './login-state.ts';
+import { LoginState, type StagedRoute } from './login-state.ts';
 import type { Packet } from './packet.ts';
 import type { Operation, RequestTrace } from './request-trace.ts';
 import type { Workflow } from './workflow.ts';
@@ -23,7 +23,7 @@ export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
 export type RequestOrigin = Pick<Exchange, 'peer' | 'startedAt' | 'inform'>;
 
 /** The pipelines with which a request was routed. They keep the versions of their pools that an edit has replaced. */
-export interface RoutedConfiguration {
+export interface RoutedConfiguration extends StagedRoute {
   /** Undefined if the request's version of the pool is still the current one. */
   formerVersionOf(pool: PoolHandle): Upstream | undefined;
 }
@@ -208,7 +208,7 @@ export abstract class SharedStateAccessors {
   }
 
   get login(): LoginState {
-    return (this.shared.login ??= new LoginState());
+    return (this.shared.login ??= new LoginState(this.shared.configuration));
   }
 
   get verifiedClaims(): Claims | null {

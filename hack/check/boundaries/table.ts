@@ -60,6 +60,7 @@ export const joinBothHalves = [
   'operator/commands/run',
   'operator/commands/test',
   'operator/commands/diff',
+  'operator/commands/input/callback-router.ts',
   'operator/commands/new/library-build.ts',
 ];
 

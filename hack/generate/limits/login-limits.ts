@@ -11,7 +11,7 @@ import { refreshableMs } from '#proxy/filters/oidc-adaptor/lifetime.ts';
 import { rememberedLogouts } from '#proxy/filters/oidc-adaptor/logouts.ts';
 import { loginMs, maxStateLength } from '#proxy/filters/oidc-adaptor/pending-logins.ts';
 import { patienceMs } from '#proxy/filters/oidc-adaptor/refreshes.ts';
-import { maxPublicPaths } from '#proxy/filters/oidc-adaptor/schema.ts';
+import { maxPublicPaths } from '#proxy/filters/oidc-adaptor/public-paths-schema.ts';
 import { maxSessionLength } from '#proxy/filters/oidc-adaptor/session-cookies.ts';
 import { maxIssuers } from '#proxy/filters/validator/jwt-schema.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
@@ -92,7 +92,7 @@ export const loginRows = [
     'a response that was running during an older logout may restore its session',
   ],
   [
-    '`publicPaths` of an OIDCAdaptor; `issuers`, and conditions in `claims`, of a Validator',
+    '`publicPaths` of an OIDCAdaptor, and `hosts` and `paths` of each; `issuers`, and conditions in `claims`, of a Validator',
     `${count(maxPublicPaths)}; ${count(maxIssuers)}, and 64`,
     'none',
     'the object is invalid',

@@ -9,7 +9,7 @@ import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { aiGatewayProxySchema, type ConsumerSelector, isSelected } from '#proxy/filters/schemas.ts';
-import { routesOf } from './login-warnings.ts';
+import { routesOf } from './route-filters.ts';
 
 type Filter = PipelineContent['filters'][number];
 

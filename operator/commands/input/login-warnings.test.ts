@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
-import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object, pipeline, route } from '#test/support/fixtures/manifests.ts';
 import { reportOf } from '#test/support/gateway/diff-manifests.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
@@ -31,6 +31,25 @@ const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http:/
 const issuer = (name: string, more = {}) => ({ issuer: name, jwksUrl: `https://${name}.example/keys`, ...more });
 const twoIssuers = { issuers: [issuer('a'), issuer('b')] };
 const google = discoveryAt('https://accounts.google.com');
+const token = (more: Mapping = {}) =>
+  validator({ jwt: issuer('a', more), claimHeaders: { 'X-Client': 'azp' } }, 'token');
+const email = { email: { regexp: '@corp[.]example$' } };
+const admins = { groups: { values: ['admins'] } };
+const shared = login({ redirectURI: 'https://login.corp.example/callback', cookieDomain: 'corp.example' });
+
+/** Ingresses to one Service. The keys of `routes` are a host and a path, and the values name the attached pipelines. */
+function tools(routes: Record<string, string>, ...pipelines: Mapping[]): Mapping[] {
+  const ingresses = Object.entries(routes).map(([place, names], index) => {
+    const { hostname, pathname } = new URL(`http://${place}`);
+    const annotations = { 'easegress.ingress.kubernetes.io/filters': names.replaceAll(/\w+/g, 'Pipeline/$&') };
+    return ingress(
+      `tool-${index}`,
+      { rules: [hostRule(hostname, { [pathname]: 'app' })] },
+      names ? { annotations } : {},
+    );
+  });
+  return [secret, ...service('app', 8080), ...pipelines, ...ingresses];
+}
 
 function site(
   filters: Mapping[],
@@ -77,6 +96,42 @@ describe('validate', () => {
       site([validator({ jwt: { jwksUrl: 'https://www.googleapis.com/oauth2/v3/certs' } })]),
     ],
     [/^warning .*redirectURI: .*also protects b.corp.example/, site([login(fullUri)], { hosts })],
+    [
+      /^warning .*redirectURI: no login can finish, .* login.corp.example\/callback/,
+      tools(
+        { 'login.corp.example': 'first', 'b.corp.example': 'copy' },
+        pipeline('first', [shared]),
+        pipeline('copy', [shared]),
+      ),
+    ],
+    [/^warning .*no login can finish, .* a.test\/callback/, tools({ 'a.test/app': 'sso' }, pipeline('sso', [login()]))],
+    [/^warning spec.filters.*no login can finish/, site([login()], { outer: [login()] })],
+    [/^warning .*cookieDomain: .*protects notcorp.example,/, site([shared], { hosts: [...hosts, 'notcorp.example'] })],
+    [/^warning .*claims.email: .*email_verified/, site([login(), claims(email)])],
+    [
+      /^warning .*\[1\].jwt.claims: .*groups only applies to bearer/,
+      site([login({ bearer: 'token' }), token({ claims: admins })]),
+    ],
+    [
+      /^warning .*jwt.cookieName: the login only runs/,
+      site([login({ bearer: 'token' }), token({ cookieName: 'jwt' })]),
+    ],
+    [/^error .*bearer: .*no filter token/, site([login({ bearer: 'token' })], { outer: [token()] })],
+    [/^error .*bearer: .*claims verifies no bearer/, site([login({ bearer: 'claims' }), claims()])],
+    [/^error .*bearer: .*login verifies no bearer/, site([login({ bearer: 'login' })])],
+    [
+      /^error .*bearer: .*node of the flow/,
+      site([login({ bearer: 'token' }), token()], { flow: [{ filter: 'login' }, { filter: 'token' }] }),
+    ],
+    [/^error .*publicPaths\[0\]: .*`hosts` with `paths`/, site([login({ publicPaths: [{ hosts, path: '/a' }] })])],
+    [
+      /^error .*publicPaths\[0\]: .*`hosts` with `paths`/,
+      site([login({ publicPaths: [{ paths: [{ path: '/a' }] }] })]),
+    ],
+    [
+      /^error .*hosts\[0\]: .*a host such as/,
+      site([login({ publicPaths: [{ hosts: ['*.a.test'], paths: [{ path: '/a' }] }] })]),
+    ],
     [/^warning .*claims: no earlier filter/, site([claims()])],
     [
       /^warning .*issuers: .*only get the subject/,
@@ -117,6 +172,23 @@ describe('validate', () => {
     ],
     ['claims in a later pipeline', site([claims()], { outer: [login(google)] })],
     ['one redirect URI for a domain', site([login({ ...fullUri, cookieDomain: 'corp.example' })], { hosts })],
+    ['a callback on a host that the input lacks', site([shared], { hosts })],
+    [
+      'a callback with its own route',
+      tools({ 'a.test/app': 'sso', 'a.test/callback': 'sso', 'a.test': '' }, pipeline('sso', [login()])),
+    ],
+    [
+      'a host outside the domain that only has public paths',
+      tools({ 'other.test/hooks': 'sso' }, pipeline('sso', [{ ...shared, publicPaths: [{ pathPrefix: '/hooks' }] }])),
+    ],
+    [
+      'an address that another rule has verified',
+      site([claims(email)], { outer: [login(), claims({ email_verified: { values: ['true'] } })] }),
+    ],
+    [
+      'conditions on tokens that name the program, or that a rule repeats',
+      site([token({ claims: { ...admins, azp: { values: ['ci'] } } }), login({ bearer: 'token' }), claims()]),
+    ],
     ['one redirect URI for its host', site([login(fullUri)])],
     [
       'shared keys with audiences',
@@ -165,6 +237,11 @@ describe('a flow that jumps over a filter that names the user', () => {
     expect(await exposedBy(jumping(guard))).toEqual([headers]);
     expect(await exposedBy(jumping(guard, skip(...headers.split(', ').map(remove))))).toEqual([]);
     expect(await exposedBy(site([{ ...guard, name: 'guard' }]))).toEqual([]);
+  });
+
+  it("includes the headers of a login's Validator", async () => {
+    const flow = [{ filter: 'skip', jumpIf: { result0: 'proxy' } }, { filter: 'login' }, { filter: 'proxy' }];
+    expect(await exposedBy(site([skip(), login({ bearer: 'token' }), token()], { flow }))).toContain('X-Client');
   });
 
   it('counts a refusal that leads to the backend, unless the filter has removed its headers', async () => {
@@ -216,6 +293,20 @@ describe('diff', () => {
 
   it.each<[string, Mapping[], Mapping[], boolean]>([
     ['a further group', [login(), claims()], [login(), claims({ groups: { values: ['admins', 'staff'] } })], true],
+    ['tokens beside a login', [login()], [login({ bearer: 'token' }), token()], true],
+    ['tokens that are no longer accepted', [login({ bearer: 'token' }), token()], [login()], false],
+    [
+      'a renamed check of tokens',
+      [login({ bearer: 'token' }), token()],
+      [login({ bearer: 'jwt' }), { ...token(), name: 'jwt' }],
+      false,
+    ],
+    [
+      'tokens for any audience',
+      [login({ bearer: 'token' }), token({ audiences: ['a'] })],
+      [login({ bearer: 'token' }), token()],
+      true,
+    ],
     ['a removed rule', [login(), claims()], [login()], true],
     ['a further issuer', [validator({ jwt: { issuers: [issuer('a')] } })], [validator({ jwt: twoIssuers })], true],
     ['a second issuer beside a single one', [validator({ jwt: issuer('a') })], [validator({ jwt: twoIssuers })], true],
@@ -228,5 +319,52 @@ describe('diff', () => {
     ],
   ])('judges %s', async (_, before, after, isWeaker) => {
     expect((await changeOf(before, after)).kind === 'less-protected').toBe(isWeaker);
+  });
+});
+
+describe('diff of attached logins', () => {
+  const weakenedHosts = async (before: Mapping[], after: Mapping[]): Promise<string[]> => {
+    const weaker = (await reportOf(before, after)).changes.filter(({ kinds }) => kinds.includes('less-protected'));
+    return [...new Set(JSON.stringify(weaker).match(/\w+(?=\.test)/g))].toSorted();
+  };
+  const hasToken = {
+    name: 'has-token',
+    kind: 'Rewriter',
+    steps: [{ when: [{ value: '$http_authorization', matches: '(?i)^bearer ' }], do: [{ result: 'result0' }] }],
+  };
+  const branching = (jumps: Mapping = {}) =>
+    pipeline('sso', [hasToken, login(), token(), { name: 'last', kind: 'RequestAdaptor', header: { del: ['X-A'] } }], {
+      flow: [
+        { filter: 'has-token', jumpIf: { result0: 'token', ...jumps } },
+        { filter: 'login', jumpIf: { '': 'last' } },
+        { filter: 'token' },
+        { filter: 'last' },
+      ],
+    });
+  const wiki = { 'wiki.test': 'sso' };
+
+  it.each([
+    ['`bearer`', pipeline('sso', [login({ bearer: 'token' }), token()])],
+    ['a flow', branching()],
+  ])('finds an open route to a server behind a token or a login by %s', async (_, sso) => {
+    expect(await weakenedHosts(tools(wiki, sso), tools({ ...wiki, 'open.test': '', 'ci.test': 'sso' }, sso))).toEqual([
+      'open',
+    ]);
+  });
+
+  it('finds a jump past both the token and the login', async () => {
+    expect(await weakenedHosts(tools(wiki, branching()), tools(wiki, branching({ result1: 'last' })))).toEqual([
+      'wiki',
+    ]);
+  });
+
+  it.each<[Mapping, Record<string, string>, string[]]>([
+    [{ path: '/a' }, {}, ['ci', 'wiki']],
+    [{ hosts: ['ci.test', 'vault.test'], paths: [{ path: '/a' }] }, {}, ['ci']],
+    [{ hosts: ['new.test'], paths: [{ path: '/a' }] }, { 'new.test': 'sso' }, ['new']],
+  ])('reports the public path %j only where it opens something', async (entry, added, expected) => {
+    const [routes, rule] = [{ ...wiki, 'ci.test': 'sso', 'vault.test': 'sso,rule' }, pipeline('rule', [claims()])];
+    const after = tools({ ...routes, ...added }, rule, pipeline('sso', [login({ publicPaths: [entry] })]));
+    expect(await weakenedHosts(tools(routes, rule, pipeline('sso', [login()])), after)).toEqual(expected);
   });
 });

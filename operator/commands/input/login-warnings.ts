@@ -1,31 +1,13 @@
 // Warnings about logins that need a view of whole routes: a login in one Pipeline may have its check of claims in another,
 // and may serve the hosts of many objects. A pipeline that no route uses is judged by itself.
 
-import type { CompiledUnit } from '#operator/compile/result.ts';
-import type { Authentication } from '#proxy/common/contract/authentication.ts';
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
-import { hostText } from '#proxy/common/contract/units/host-text.ts';
-import { allNodes } from '#proxy/common/contract/units/flow.ts';
-import type { Unit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import { someOf } from '#proxy/common/primitives/text/wording.ts';
-import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { checkLoginHosts } from './login-hosts.ts';
+import { filtersOf, type RouteFilter, routesOf, type Units } from './route-filters.ts';
 
-type Units = ReadonlyMap<string, CompiledUnit>;
-
-interface RouteFilter extends Authentication {
-  readonly schema: FilterSchema;
-  readonly usesConsumers: boolean;
-  /** Makes a finding for the object that has the filter. */
-  readonly warn: (code: 'AnyAccountAdmitted' | 'SuspiciousValue', field: string, message: string) => void;
-}
-
-/** The pipelines that a request passes, in order, and the hosts for which it does. */
-interface Route {
-  readonly pipelines: readonly string[];
-  readonly hosts: readonly string[];
-}
+const verifiedEmail = "email_verified: { values: ['true'] }";
+/** These claims describe a token or its program, so a condition on them is not meant for people. */
+const programClaims: ReadonlySet<string> = new Set(['iss', 'aud', 'azp', 'appid', 'client_id', 'typ', 'token_use']);
 
 export function loginWarnings(units: Units): Diagnostic[] {
   const found = new Map<string, Diagnostic>();
@@ -33,20 +15,13 @@ export function loginWarnings(units: Units): Diagnostic[] {
   for (const { unit } of units.values()) if (unit.kind === 'pipeline') filters.set(unit.name, filtersOf(unit, found));
   const routes = routesOf(units);
   const routed = new Set(routes.flatMap(({ pipelines }) => pipelines));
-  const hostsOfLogins = new Map<RouteFilter, Set<string>>();
-  for (const { pipelines, hosts } of routes) {
-    const all = pipelines.flatMap((name) => filters.get(name) ?? []);
-    checkRoute(all, true);
-    for (const login of all.filter(({ onlyHost }) => onlyHost !== undefined))
-      for (const host of hosts) getOrInsert(hostsOfLogins, login, () => new Set()).add(host);
-  }
+  for (const { pipelines } of routes)
+    checkRoute(
+      pipelines.flatMap((name) => filters.get(name) ?? []),
+      true,
+    );
   for (const [name, own] of filters) if (!routed.has(name)) checkRoute(own, false);
-  for (const [{ onlyHost, warn }, hosts] of hostsOfLogins) {
-    const others = [...hosts].filter((host) => host !== onlyHost);
-    if (hosts.size < 2 && !others.some((host) => host.includes('*'))) continue;
-    const message = `this login also protects ${someOf(others, 3).join(', ')}, but its users return to ${onlyHost} and only get a session there; set \`cookieDomain\`, or make \`redirectURI\` a path`;
-    warn('SuspiciousValue', 'redirectURI', message);
-  }
+  checkLoginHosts(units, routes, filters);
   return [...found.values()];
 }
 
@@ -57,9 +32,11 @@ function checkRoute(filters: readonly RouteFilter[], isWhole: boolean): void {
     const verifiers = filters.slice(0, index).filter(({ verifiesClaims }) => verifiesClaims);
     const hasSeveralIssuers = verifiers.some((one) => one.hasSeveralIssuers);
     if (openProvider !== undefined && !filters.slice(index + 1).some(mayJudgeUsers)) {
-      const message = `anybody can get an account at ${openProvider.host}, and this login admits every account; add a Validator with \`claims\` after it, such as \`claims: { email: { values: [ada@example.com] } }\``;
+      const message = `anybody can get an account at ${openProvider.host}, and this login admits every account; add a Validator with \`claims\` after it, such as \`claims: { email: { values: [ada@example.com] }${filter.hasOwnClaimNames === true ? '' : `, ${verifiedEmail}`} }\``;
       warn('AnyAccountAdmitted', openProvider.field, message);
     }
+    checkEmail(filter, verifiers, filters);
+    if (filter.isBearer) checkBearer(filter, filters.slice(index + 1));
     if (judgedClaims.length > 0 && verifiers.length === 0 && isWhole)
       warn(
         'SuspiciousValue',
@@ -81,6 +58,29 @@ function checkRoute(filters: readonly RouteFilter[], isWhole: boolean): void {
   }
 }
 
+function checkEmail(rule: RouteFilter, verifiers: readonly RouteFilter[], all: readonly RouteFilter[]): void {
+  if (rule.judgedClaims?.includes('email') !== true || verifiers.at(-1)?.hasOwnClaimNames === true) return;
+  // The conditions of the Validator that a login runs for tokens do not apply to sessions.
+  const required = all.flatMap(({ judgedClaims = [], tokens, isBearer }) =>
+    tokens === undefined || isBearer ? judgedClaims : tokens.conditions.map(({ claim }) => claim),
+  );
+  if (required.includes('email_verified')) return;
+  const message = `many providers let users enter any address, and this rule also admits an unverified one; add \`${verifiedEmail}\`, or check \`sub\` or a group if your provider lacks that claim`;
+  rule.warn('SuspiciousValue', 'claims.email', message);
+}
+
+function checkBearer({ tokens, warn }: RouteFilter, later: readonly RouteFilter[]): void {
+  for (const { claim, field } of tokens?.conditions ?? []) {
+    if (programClaims.has(claim) || later.some(({ judgedClaims }) => judgedClaims?.includes(claim))) continue;
+    const message = `the condition on ${claim} only applies to bearer tokens, and users with a session pass without it; to apply it to both, put a Validator with \`claims\` after the login`;
+    warn('SuspiciousValue', field, message);
+  }
+  for (const field of tokens?.otherFields ?? []) {
+    const message = `the login only runs this filter for requests with a bearer token, so other requests cannot use \`${field}\`; give those clients a route with a Validator of its own`;
+    warn('SuspiciousValue', field, message);
+  }
+}
+
 /** Policies and users' own code may check anything. */
 function mayJudgeUsers({ judgedClaims = [], schema }: RouteFilter): boolean {
   return (
@@ -88,47 +88,4 @@ function mayJudgeUsers({ judgedClaims = [], schema }: RouteFilter): boolean {
     schema.regoField !== undefined ||
     (schema.role === undefined && schema.identifies === true)
   );
-}
-
-/** The filters in the order of the flow. Their findings go to `found`, once for each field. */
-function filtersOf(
-  { name: unit, origins: [object], content }: Unit<'pipeline'>,
-  found: Map<string, Diagnostic>,
-): RouteFilter[] {
-  const order =
-    content.flow.length === 0
-      ? content.filters.map(({ name }) => name)
-      : allNodes(content.flow).map(({ filter }) => filter);
-  return order.flatMap((name) => {
-    const index = content.filters.findIndex((filter) => filter.name === name);
-    const { kind = '', spec = {}, consumers } = content.filters[index] ?? {};
-    const schema = filterSchemas.get(kind);
-    if (schema === undefined || object === undefined) return [];
-    const side = unit.endsWith('/after') ? 'afterPipeline' : 'beforePipeline';
-    const list = object.kind === 'GlobalFilter' ? `spec.${side}.filters` : 'spec.filters';
-    const at = object.kind === 'Filter' ? 'spec' : `${list}[${index}]`;
-    const warn: RouteFilter['warn'] = (code, field, message) =>
-      void found.set(
-        `${unit} ${name} ${field}`,
-        diagnostic(code, object, field === '' ? at : `${at}.${field}`, message),
-      );
-    return { ...schema.authentication?.(spec), schema, usesConsumers: consumers !== undefined, warn };
-  });
-}
-
-export function routesOf(units: Units): Route[] {
-  return [...units.values()].flatMap(({ unit: owner }) => {
-    if (owner.kind !== 'owner') return [];
-    return owner.content.rules.flatMap((name) => {
-      const rule = units.get(name)?.unit;
-      if (rule?.kind !== 'rule') return [];
-      const listener = units.get(rule.content.listenerFilters ?? '')?.unit;
-      const outer = listener?.kind === 'owner' ? (listener.content.listenerFilters?.pipelines ?? []) : [];
-      const hosts = rule.content.hosts.filter(({ value }) => value !== '').map(hostText);
-      return rule.content.paths.map(({ through = [], pipeline }) => ({
-        pipelines: [...outer, owner.content.before, ...through, pipeline].filter((one) => one !== null),
-        hosts,
-      }));
-    });
-  });
 }

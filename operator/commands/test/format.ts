@@ -43,7 +43,14 @@ export interface Test {
   readonly request: TestRequest;
   readonly scripts: Script[];
   readonly expectations: Expectation[];
-  token?: { readonly pipeline: string; readonly claims: Mapping };
+  token?: Identity;
+  login?: Identity;
+}
+
+interface Identity {
+  /** The name after `for`, or ``. */
+  readonly pipeline: string;
+  readonly claims: Mapping;
 }
 
 export interface TestFile {
@@ -100,11 +107,12 @@ export function parseTests(lines: readonly string[], file: string, read: ReadFil
 }
 
 function addLine(test: Test, text: string): void {
-  const token = /^token(?: for (\S+))?(?: (.*))?$/.exec(text);
-  if (token !== null) {
-    const claims = tryJson(token[2] ?? '{}');
-    if (!isMapping(claims) || test.token) throw new Error('a test takes one token, as in: token {"sub": "ada"}');
-    test.token = { pipeline: token[1] ?? '', claims };
+  const [, kind, pipeline = '', json = '{}'] =
+    /^(token|login(?! contains ))(?: for (\S+))?(?: (.*))?$/.exec(text) ?? [];
+  if (kind === 'token' || kind === 'login') {
+    const claims = tryJson(json);
+    if (!isMapping(claims) || test[kind]) throw new Error(`a test takes one ${kind}, as in: ${kind} {"sub": "ada"}`);
+    test[kind] = { pipeline, claims };
     return;
   }
   const [, server = '', path = '', verb, rest = text] = serverLine.exec(text) ?? [];

@@ -36,6 +36,7 @@ import { localSource } from '../run/local-source.ts';
 import type { Script, Selector, Test } from './format.ts';
 import { loopback, type Network } from './network.ts';
 import { addMissing, providerAt, replacedContent } from './replacements.ts';
+import { Sessions } from './sessions.ts';
 import { StandIns } from './stand-ins.ts';
 import { Tokens } from './tokens.ts';
 
@@ -54,6 +55,7 @@ export class TestGateway implements AsyncDisposable {
   readonly network: Network;
   readonly standIns = new StandIns();
   readonly tokens = new Tokens();
+  readonly sessions = new Sessions();
   /** Finished requests, by the port of the client. */
   readonly records = new Map<number, Redacted>();
   /** The verdicts of WAF filters since the current test began. */
@@ -95,6 +97,7 @@ export class TestGateway implements AsyncDisposable {
     this.control = control;
     const added = await addMissing(control, [...new Set(tests.map(({ request }) => addressOf(request.url).host))]);
     await this.tokens.prepare(unitsOf(control), tests);
+    this.sessions.prepare(unitsOf(control), tests);
     this.findServers(unitsOf(control));
     this.standIns.begin([...this.documents, ...start.scripts]);
     const done = (record: RequestRecord): void => {

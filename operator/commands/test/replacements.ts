@@ -6,6 +6,7 @@ import type { AnyUnit, EndpointsContent, Unit } from '#proxy/common/contract/uni
 import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { isAutoCert, lastPartOfUnit, parseEndpoints } from '#proxy/common/contract/units/names.ts';
 import { loopback, type Network } from './network.ts';
+import type { Sessions } from './sessions.ts';
 import type { StandIns } from './stand-ins.ts';
 import type { Tokens } from './tokens.ts';
 
@@ -13,6 +14,7 @@ interface Parts {
   readonly network: Network;
   readonly standIns: StandIns;
   readonly tokens: Tokens;
+  readonly sessions: Sessions;
 }
 
 const yearMs = 365 * 86_400_000;
@@ -63,7 +65,10 @@ export function replacedContent(unit: AnyUnit, parts: Parts): AnyUnit['content']
     return { ...unit.content, service };
   }
   if (unit.kind === 'pipeline')
-    return { ...unit.content, filters: unit.content.filters.map((filter) => parts.tokens.withTestKeys(filter)) };
+    return {
+      ...unit.content,
+      filters: unit.content.filters.map((filter) => parts.sessions.withTestSecret(parts.tokens.withTestKeys(filter))),
+    };
   if (unit.kind === 'certificate' && isAutoCert(unit.name)) {
     const names = [lastPartOfUnit(unit.name)];
     return { ...certificateFor(names), names, notBefore: 0, notAfter: Date.now() + yearMs };

@@ -44,7 +44,8 @@ export async function runTest(
   try {
     const port = gateway.portFor(request.proxy ?? request.url);
     const token = test.token && (await gateway.tokens.sign(test.token));
-    reply = await send(request, { port, token, jars, signal, connected: (own) => (client = own) });
+    const session = test.login === undefined ? [] : gateway.sessions.cookiesOf(test.login);
+    reply = await send(request, { port, token, session, jars, signal, connected: (own) => (client = own) });
   } catch (error) {
     reply = signal.aborted ? `no complete response within ${timeoutMs} ms (--timeout)` : messageOf(error).trim();
   }

@@ -23,15 +23,20 @@ export type Jars = Map<string, Map<string, string>>;
 interface Sending {
   readonly port: number;
   readonly token: string | undefined;
+  /** The cookies of a logged-in user. */
+  readonly session: readonly string[];
   readonly jars: Jars;
   readonly signal: AbortSignal;
   readonly connected: (clientPort: number) => void;
 }
 
-export async function send(request: TestRequest, { port, token, jars, signal, connected }: Sending): Promise<Reply> {
+export async function send(
+  request: TestRequest,
+  { port, token, session, jars, signal, connected }: Sending,
+): Promise<Reply> {
   const { method, url, proxy } = request;
   const jar = (name = '') => getOrInsert(jars, `${name} ${url.hostname}`, () => new Map<string, string>());
-  const cookies = [...jar(request.jars.from).values()].join('; ');
+  const cookies = [...session, ...jar(request.jars.from).values()].join('; ');
   const texts = [(proxy === undefined ? '' : url.origin) + request.target, ...request.headers.flat()];
   if (cookies !== '') texts.push('Cookie', cookies);
   const hasPlace = texts.some((text) => text.includes('$TOKEN'));

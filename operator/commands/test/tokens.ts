@@ -18,7 +18,6 @@ interface Signer {
 
 interface Verifier {
   readonly signer: Signer;
-  /** What may follow `token for`, the most specific one first. */
   readonly names: readonly string[];
   readonly spec: Mapping;
 }
@@ -31,13 +30,11 @@ export class Tokens {
   async prepare(units: readonly AnyUnit[], tests: readonly Test[]): Promise<void> {
     for (const unit of units) {
       if (unit.kind !== 'pipeline') continue;
-      const { namespace = '', name = '' } = unit.origins[0] ?? {};
       for (const filter of unit.content.filters) {
         for (const spec of tokenSpecs(filter)) {
           const signer = this.signers.get(idOf(spec, filter)) ?? (await newSigner(spec, filter));
           this.signers.set(idOf(spec, filter), signer);
-          const names = [`${name}.${namespace}`, name].flatMap((each) => [`${each}/${filter.name}`, each]);
-          this.verifiers.push({ signer, names, spec });
+          this.verifiers.push({ signer, names: namesOf(unit, filter), spec });
         }
       }
     }
@@ -79,6 +76,12 @@ export class Tokens {
     const ofIssuer = named.filter(({ spec }) => 'iss' in claims && spec['issuer'] === claims['iss']);
     return ofIssuer.length > 0 ? ofIssuer : named;
   }
+}
+
+/** What may follow `token for` and `login for`, the most specific name first. */
+export function namesOf(unit: AnyUnit, filter: Filter): string[] {
+  const { namespace = '', name = '' } = unit.origins[0] ?? {};
+  return [`${name}.${namespace}`, name].flatMap((each) => [`${each}/${filter.name}`, each]);
 }
 
 function tokenSpecs({ spec }: Filter): Mapping[] {

@@ -28,6 +28,8 @@ export interface Visit {
   readonly namespace: string;
   /** The node has a `request`. */
   readonly isStep: boolean;
+  /** The login that runs this filter for bearer tokens. The filter then has no node of its own. */
+  readonly runBy?: string;
   readonly facts: number;
   /** A filter that may call a server can follow. */
   readonly serverFollows: boolean;
@@ -83,8 +85,11 @@ function mayCall(filter: KnownFilter | undefined): boolean {
 
 function visitsOf(node: Node, filters: Filters, at: Pick<Visit, 'facts' | 'serverFollows'>): Visit[] {
   const { filter: name, namespace, parallel } = node;
-  if (parallel === undefined)
-    return [{ name, filter: filters.get(name), namespace, isStep: node.request !== undefined, ...at }];
+  if (parallel === undefined) {
+    const own = { name, filter: filters.get(name), namespace, isStep: node.request !== undefined, ...at };
+    const bearer = bearerOf(own.filter);
+    return bearer === undefined ? [own] : [own, { ...own, name: bearer, filter: filters.get(bearer), runBy: name }];
+  }
   const forwarding = parallel.branches.map((branch) =>
     namesIn(branch).some((each) => filters.get(each)?.schema.role === 'forwarder'),
   );
@@ -102,6 +107,11 @@ function factsAfter(before: number, { filter, namespace }: Visit): number {
     return kept | facts.called | (isMain ? facts.served : 0) | (filter.schema.forPackets ? facts.delivered : 0);
   }
   return filter?.schema.role === 'responder' && isMain && (before & facts.called) !== 0 ? kept | facts.served : kept;
+}
+
+/** The name of the filter that a login runs for requests with a bearer token. */
+export function bearerOf(filter: KnownFilter | undefined): string | undefined {
+  return filter?.schema.authentication?.(filter.spec).bearer;
 }
 
 export function keepsPath(filter: KnownFilter | undefined): boolean {

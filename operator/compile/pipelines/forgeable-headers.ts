@@ -4,7 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { Place } from '../engine/inputs.ts';
-import type { KnownFilter } from './flow-walk.ts';
+import { bearerOf, type KnownFilter } from './flow-walk.ts';
 import { type FlowContent, nameOf } from './flow.ts';
 
 type Filters = ReadonlyMap<string, KnownFilter>;
@@ -23,7 +23,8 @@ export function forgeableHeaders(
   { object, path }: Place,
 ): Diagnostic[] {
   return names.flatMap((name, index) => {
-    const isOwnNode = (node: Node): boolean => node.filter === name && node.namespace === 'DEFAULT';
+    const isOwnNode = (node: Node): boolean =>
+      [node.filter, bearerOf(filters.get(node.filter))].includes(name) && node.namespace === 'DEFAULT';
     if (!flow.some(isOwnNode)) return [];
     const exposed = forgeableHeadersOf(filters.get(name)).filter((header) =>
       reachesBackend(header, { flow, filters, isOwnNode }),
@@ -59,6 +60,8 @@ function reachesBackend(header: string, { flow, filters, isOwnNode }: Search): b
     const isMain = node.namespace === 'DEFAULT' && node.request === undefined;
     // A call before the filter is a lookup, and not the backend that the filter protects.
     if (!leadsToOwn[index] && sendsClientRequest(node, filters)) return true;
+    // A login removes the headers of its Validator, whatever its result.
+    if (isMain && removes(filters.get(bearerOf(filter) ?? ''), '', header)) continue;
     for (const { result, to } of edges[index] ?? []) {
       const isAnswered = to === flow.length && isMain && filter?.schema.role === 'responder';
       if (!isAnswered && !(isMain && removes(filter, result, header))) forged.add(to);

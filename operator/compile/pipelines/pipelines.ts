@@ -15,6 +15,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { generatedPrefix, poolPipelineName, unitName } from '#proxy/common/contract/units/names.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
+import { bearerErrors, withoutBearers } from './bearer.ts';
 import { withCanonicalPem } from './filter-tls.ts';
 import type { KnownFilter } from './flow-walk.ts';
 import { flowWarnings, type Stage } from './flow-warnings.ts';
@@ -326,10 +327,12 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
   const at = { object, path: `${path}.flow` };
   const steps = compileSteps(read, spec.flow, { filters: known, source, place: at, runsLast: input.stage === 'after' });
   const flow = compileFlow(spec.flow, results, { ...at, values: steps.values });
-  diagnostics.push(...flow.diagnostics, ...steps.diagnostics);
-  if (input.stage !== undefined && flow.diagnostics.length === 0 && results.size === spec.filters.length) {
-    const written = { flow: flow.flow, names: [...results.keys()], filters: known, stage: input.stage };
-    diagnostics.push(...flowWarnings(written, { object, path }));
+  const nodes = spec.flow.length === 0 ? withoutBearers(flow.flow, known) : flow.flow;
+  const written = { flow: nodes, names: [...results.keys()], filters: known };
+  const flowErrors = [...flow.diagnostics, ...bearerErrors(written, { object, path })];
+  diagnostics.push(...flowErrors, ...steps.diagnostics);
+  if (input.stage !== undefined && flowErrors.length === 0 && results.size === spec.filters.length) {
+    diagnostics.push(...flowWarnings({ ...written, stage: input.stage }, { object, path }));
   }
   addAll(diagnostics, policyWarnings(spec.resilience, pools, { object, path }));
   if (
@@ -342,7 +345,7 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
   ) {
     return { ...nothing, diagnostics };
   }
-  const content: PipelineContent = { title: input.title, flow: flow.flow, filters, data: spec.data };
+  const content: PipelineContent = { title: input.title, flow: nodes, filters, data: spec.data };
   const made = [emit('pipeline', unitName('pipeline', input.key), content, sources), ...units];
   const tooLarge = made.find(isTooLarge);
   if (tooLarge === undefined) return { units: made, diagnostics, sound: true };

@@ -2,12 +2,23 @@
 // facts, and so need not know any kind of filter by name.
 
 import type { SourcedText } from '../primitives/schema/sourced-text.ts';
+import type { PublicPath } from './logins/public-paths.ts';
 
 export interface Authentication {
   /** The request headers in which the filter tells servers who the user is, once it has passed a request. */
   readonly userHeaders?: readonly string[];
   /** It verifies a token, whose claims later filters can judge. */
   readonly verifiesClaims?: boolean;
+  /** It verifies bearer tokens, so a login can name it in `bearer`. */
+  readonly tokens?: TokenChecks | undefined;
+  /** The filter of its pipeline that it runs for requests with a bearer token. */
+  readonly bearer?: string | undefined;
+  /** The entries of its field `publicPaths`, one for each host and path. */
+  readonly publicPaths?: readonly PublicPath[];
+  /** Where its users return from the provider: a URL, or a path on each host. */
+  readonly callback?: string;
+  /** Its provider does not support OpenID Connect, and so has none of the standard claims. */
+  readonly hasOwnClaimNames?: boolean;
   /** It accepts the tokens of several issuers, so a subject alone does not identify a user. */
   readonly hasSeveralIssuers?: boolean;
   /** The names of the claims that it judges after an earlier filter has verified them. */
@@ -20,4 +31,11 @@ export interface Authentication {
   readonly cookieDomain?: string | undefined;
   /** Its sessions end if one of these changes, or the name of the filter or of its pipeline. */
   readonly sessionKey?: { readonly fields: Readonly<Record<string, unknown>>; readonly secret: SourcedText };
+}
+
+export interface TokenChecks {
+  /** The claims that it requires of a token, each with the field that has the condition. */
+  readonly conditions: readonly { readonly claim: string; readonly field: string }[];
+  /** Its fields that only act on requests without a bearer token. */
+  readonly otherFields: readonly string[];
 }

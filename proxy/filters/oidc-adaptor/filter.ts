@@ -1,10 +1,11 @@
 // OIDCAdaptor: admits users with a session, and redirects others to the login page of a provider (login-flow.ts).
+// With `bearer`, a Validator judges the requests that have a token instead of a session.
 // Whatever the outcome, the request loses the headers that name a user and the cookies of all logins first, because
 // `jumpIf` may lead a refused request to a server.
 
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
-import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import type { PublicPathUse } from '#proxy/common/contract/logins/later-rules.ts';
+import { compilePublicPaths } from '#proxy/common/contract/logins/public-paths.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { pause } from '#proxy/common/process/clock.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
@@ -14,6 +15,7 @@ import {
   defineFilter,
   type FilterInstance,
   type FilterScope,
+  type LoginLinks,
   type PipelineRequest,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
@@ -29,12 +31,11 @@ import { Logouts, logoutWords } from './logouts.ts';
 import { PendingLogins } from './pending-logins.ts';
 import { LoginRefused } from './provider-requests.ts';
 import { openProvider, type Provider } from './provider.ts';
-import { compilePublicPaths } from './public-paths.ts';
+import { publicPathsOf } from './public-paths-schema.ts';
 import { RefreshTable, refreshTableKey, refreshTableWords } from './refresh-table.ts';
 import { patienceMs, Refreshes, type RefreshOutcome, type SessionWithCookies } from './refreshes.ts';
-import { domainOf, keyFieldsOf, oidcAdaptorSchema, type OidcSpec, ownHeaders } from './schema.ts';
-import { CookieSeal } from './sealed-cookies.ts';
-import { SessionCookies } from './session-cookies.ts';
+import { oidcAdaptorSchema, type OidcSpec, ownHeaders } from './schema.ts';
+import { cookieIdentityOf, SessionCookies } from './session-cookies.ts';
 import { dueRefreshOf, type RefreshKind, type Session } from './session.ts';
 import { Site } from './site.ts';
 import { claimsWithOldToken, idClaimsOf } from './user-claims.ts';
@@ -71,20 +72,16 @@ class OidcAdaptor implements FilterInstance<Result> {
   /** Null without `logoutPath`. */
   private readonly logouts: Logouts | null;
   private readonly claimHeaders: ClaimHeaders;
-  private readonly isPublic: (target: string) => boolean;
+  private readonly isPublic: (target: string, authority: string) => boolean;
   /** Logs a failure of the provider. */
   private readonly trouble: (error: unknown) => void;
   /** Logs that a session does not fit into its cookies. */
   private readonly sizeTrouble: (error: unknown) => void;
 
   constructor(spec: OidcSpec, scope: FilterScope, provider: Provider) {
-    const owner = canonicalJson(['OIDCAdaptor', scope.id, keyFieldsOf(spec)]);
-    const seal = new CookieSeal(scope.value(spec.clientSecret), owner);
-    const base = `${spec.cookieName}-${seal.mark}`;
+    const { seal, base, marksName } = cookieIdentityOf(scope.id, spec, scope.value(spec.clientSecret));
     const site = new Site(spec);
     const trouble = scope.trouble(spec.discovery ?? spec.tokenEndpoint ?? '');
-    // A filter of another gateway may have the same ID, so the fields that tell two applications apart count too.
-    const lastingId = sha256Hex(canonicalJson([scope.id, spec.clientId, spec.redirectURI, domainOf(spec)])).slice(0, 8);
     this.spec = spec;
     this.scope = scope;
     this.provider = provider;
@@ -96,12 +93,12 @@ class OidcAdaptor implements FilterInstance<Result> {
       'a session is too long for cookies; request fewer scopes or claims',
     );
     this.claimHeaders = new ClaimHeaders(spec.claimHeaders, spec.logUser);
-    this.isPublic = compilePublicPaths(spec.publicPaths);
+    this.isPublic = compilePublicPaths(publicPathsOf(spec.publicPaths));
     this.logouts = spec.logoutPath === undefined ? null : new Logouts(scope.shared('logouts', logoutWords));
     this.cookies = new SessionCookies({
       base,
       seal,
-      marksName: `oidc-${lastingId}-marks`,
+      marksName,
       prepare: (session) => this.userOf(session),
     });
     this.flow = new LoginFlow({
@@ -125,31 +122,50 @@ class OidcAdaptor implements FilterInstance<Result> {
     });
   }
 
-  handle(ctx: RequestContext): Result | Promise<Result> {
+  link(links: LoginLinks): FilterInstance<'oidcFiltered'> {
+    return { handle: (ctx) => this.handle(ctx, links) };
+  }
+
+  handle(ctx: RequestContext, links?: LoginLinks): Result | Promise<Result> {
     const { request } = ctx;
     if (request === null) return this.flow.begin(ctx);
+    const bearer = links?.bearer ?? null;
     this.removeOwnFields(ctx, request);
+    if (bearer !== null) removeHeaders(request, bearer.headers);
     const found = this.cookies.read(ctx.login.cookies);
     const user = found !== null && Date.now() < found.endsAt ? found : null;
     if (targetAt(this.spec.logoutPath, ctx, request) !== null) return this.logOut(ctx, found);
     const answer = answerIn(targetAt(this.site.callbackPath, ctx, request));
     if (answer !== null && this.flow.isOwnCallback(ctx, answer))
       return this.flow.finish(ctx, answer, user?.session ?? null);
-    if (this.isPublic(ctx.sentTarget)) return this.passAsPublic(ctx);
+    const use = this.publicPathUse(ctx, links);
+    if (use === 'public') return this.passAsPublic(ctx);
     ctx.login.revokeWaiver(this.scope.id);
-    if (user === null) return this.flow.begin(ctx);
-    return dueRefreshOf(user.session) !== null
-      ? this.refresh(ctx, request, user.session)
-      : this.pass(ctx, request, user);
+    if (user !== null && dueRefreshOf(user.session) === null) return this.pass(ctx, request, user);
+    const withoutSession = (isOutage: boolean): Result | Promise<Result> => {
+      if (bearer !== null && hasBearerToken(request)) return checkToken(ctx, bearer.filter);
+      if (use === 'optional') return this.passAsPublic(ctx);
+      return isOutage ? this.flow.refuseForOutage(ctx) : this.flow.begin(ctx);
+    };
+    if (user === null) return withoutSession(false);
+    return this.refresh(ctx, user.session).then((session) =>
+      typeof session === 'object'
+        ? this.pass(ctx, request, this.userOf(session))
+        : withoutSession(session === 'unavailable'),
+    );
+  }
+
+  /** Null if the request does not ask for a public path. */
+  private publicPathUse(ctx: RequestContext, links: LoginLinks | undefined): PublicPathUse | null {
+    if (!this.isPublic(ctx.sentTarget, ctx.sentAuthority)) return null;
+    // With the claims of an earlier filter, the request can pass later rules without this login.
+    return links === undefined || ctx.verifiedClaims !== null ? 'public' : ctx.login.publicPathUse(links.stage);
   }
 
   private removeOwnFields(ctx: RequestContext, request: PipelineRequest): void {
     takeLoginCookies(request.headers, this.base, ctx.login.cookies);
     this.claimHeaders.removeFrom(request);
-    for (const name of ownLowerHeaders) {
-      dropOtherSpellings(request.headers, name);
-      request.headers.delete(name);
-    }
+    removeHeaders(request, ownLowerHeaders);
   }
 
   private userOf(session: Session): User {
@@ -179,10 +195,10 @@ class OidcAdaptor implements FilterInstance<Result> {
     return '';
   }
 
-  private async refresh(ctx: RequestContext, request: PipelineRequest, former: Session): Promise<Result> {
+  private async refresh(ctx: RequestContext, former: Session): Promise<Session | 'refused' | 'unavailable'> {
     const { site, logouts, scope } = this;
     const [login, origin] = [this.loginIdOf(former), site.originOf(ctx)];
-    if (logouts?.has(login) === true) return this.flow.begin(ctx);
+    if (logouts?.has(login) === true) return 'refused';
     let newCookies: readonly string[] = [];
     ctx.onResponse(({ headers }) => {
       if (newCookies.length > 0 && logouts?.has(login) !== true) site.setCookies(headers, newCookies, origin);
@@ -201,9 +217,9 @@ class OidcAdaptor implements FilterInstance<Result> {
       const outcome = early ?? (Date.now() < session.until ? 'unavailable' : await running);
       if (typeof outcome === 'object') session = outcome.session;
       else if (Date.now() < session.until && (kind === 'tokens' || outcome === 'unavailable')) break;
-      else return outcome === 'refused' ? this.flow.begin(ctx) : this.flow.refuseForOutage(ctx);
+      else return outcome;
     }
-    return this.pass(ctx, request, this.userOf(session));
+    return session;
   }
 
   private async askForRefresh(
@@ -270,6 +286,24 @@ class OidcAdaptor implements FilterInstance<Result> {
   private loginIdOf(session: Session): string {
     return JSON.stringify([loginTimeOf(session, this.spec), idClaimsOf(session.idToken)['sub']]);
   }
+}
+
+function removeHeaders({ headers }: PipelineRequest, lowerNames: readonly string[]): void {
+  for (const name of lowerNames) {
+    dropOtherSpellings(headers, name);
+    headers.delete(name);
+  }
+}
+
+function hasBearerToken({ headers }: PipelineRequest): boolean {
+  return headers.getAll('authorization').some((value) => /^bearer(?:\s|$)/i.test(value));
+}
+
+/** The Validator makes the response of a refusal itself. */
+function checkToken(ctx: RequestContext, validator: FilterInstance): Result | Promise<Result> {
+  const resultOf = (verdict: unknown): Result => (verdict === '' ? '' : 'oidcFiltered');
+  const verdict = validator.handle(ctx);
+  return verdict instanceof Promise ? verdict.then(resultOf) : resultOf(verdict);
 }
 
 /** The target of the request if it has this path, as it was sent or as it was rewritten. */

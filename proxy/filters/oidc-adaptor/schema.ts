@@ -12,6 +12,7 @@ import {
   weakerIf,
 } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { publicPathText } from '#proxy/common/contract/logins/public-paths.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -31,32 +32,14 @@ import { clientAuthMethod } from '#proxy/toolkit/credentials/oauth-client-schema
 import { openProviderOf } from '#proxy/toolkit/credentials/open-providers.ts';
 import { providerPools, providerServiceField } from '#proxy/toolkit/credentials/provider-service-schema.ts';
 import { isServerUrl, serverUrl } from '#proxy/toolkit/fields/url-text.ts';
+import { pathField, publicPathsAccess, publicPathsField, publicPathsOf } from './public-paths-schema.ts';
 
 const tokenHeaders = ['X-User-Info', 'X-ID-Token', 'X-Access-Token'];
 /** The headers that the filter sets besides those of `claimHeaders`. */
 export const ownHeaders: readonly string[] = [...tokenHeaders, 'X-Origin-Request-URL'];
-export const maxPublicPaths = 64;
 
 /** An older proxy rejects the filter, instead of serving it without such a field. */
 const protectsSince25 = { since: 25, protects: true };
-
-const pathField = (description: string, example: string) =>
-  requiredText(description, 1024).refine((path) => /^\/[^\s?#]*$/.test(path), {
-    error: `a path such as \`${example}\``,
-  });
-
-const publicPath = z
-  .strictObject({
-    path: pathField('Exact path.', '/manifest.json')
-      .optional()
-      .meta(literalPath({ prefix: 'pathPrefix', isExact: true })),
-    pathPrefix: pathField('This path and all paths below it. It matches whole segments.', '/hooks/')
-      .optional()
-      .meta(literalPath({ prefix: 'pathPrefix' })),
-  })
-  .refine(({ path, pathPrefix }) => (path === undefined) !== (pathPrefix === undefined), {
-    error: 'either `path` or `pathPrefix`',
-  });
 
 const spec = z.strictObject({
   cookieName: requiredText('Prefix for the names of the session cookies.', 64)
@@ -114,9 +97,13 @@ const spec = z.strictObject({
     .optional()
     .meta(protectsSince25),
   logUser: logUserField,
-  publicPaths: list(publicPath, maxPublicPaths, 'Paths that need no login, as browsers send them.')
+  publicPaths: publicPathsField,
+  bearer: requiredText(
+    'Name of a Validator of this Pipeline, which judges requests that have a bearer token but no session.',
+    253,
+  )
     .optional()
-    .meta({ since: 25 }),
+    .meta({ since: 26, protects: true }),
   maxSessionDuration: durationField('Ends a session at the latest this long after the login. 0s means no limit.')
     .optional()
     .meta({ ...protectsSince25, restricts: true }),
@@ -145,19 +132,6 @@ const domainAccess: AccessRule = (before, after) => {
   return weakerIf(now !== '' && !isWithin(now, old));
 };
 
-/** A path is opened unless an old entry has already covered it. */
-const publicPathsAccess: AccessRule = (before, after) => {
-  // The schema has accepted both values.
-  const [old = [], now = []] = [before, after] as OidcSpec['publicPaths'][];
-  const wasPublic = ({ path, pathPrefix = path }: (typeof now)[number]): boolean =>
-    old.some((one) =>
-      one.pathPrefix === undefined
-        ? one.path === path
-        : one.pathPrefix === pathPrefix || pathPrefix?.startsWith(one.pathPrefix.replace(/\/?$/, '/')),
-    );
-  return weakerIf(!now.every(wasPublic));
-};
-
 export const oidcAdaptorSchema = defineFilterSchema({
   kind: 'OIDCAdaptor',
   description: 'Redirects users without a session to log in with OpenID Connect or OAuth 2.',
@@ -177,6 +151,8 @@ export const oidcAdaptorSchema = defineFilterSchema({
     forwardTokens: (before, after) => weakerIf(before === false && after !== false),
     cookieDomain: domainAccess,
     publicPaths: publicPathsAccess,
+    // The Validator is compared as a filter of the route, so another name changes nothing by itself.
+    bearer: (before, after) => weakerIf(before === undefined && after !== undefined),
     claimHeaders: claimHeadersAccess,
   },
   status: 'stable',
@@ -192,18 +168,19 @@ export const oidcAdaptorSchema = defineFilterSchema({
     return {
       userHeaders: userHeadersOf(fields),
       verifiesClaims: true,
+      hasOwnClaimNames: fields.discovery === undefined,
+      bearer: fields.bearer,
+      publicPaths: publicPathsOf(fields.publicPaths),
+      callback: fields.redirectURI,
       openProvider: host === null ? undefined : { field, host },
       onlyHost: fields.cookieDomain === undefined ? URL.parse(fields.redirectURI)?.hostname : undefined,
       cookieDomain: fields.cookieDomain === undefined ? undefined : domainOf(fields),
       sessionKey: { fields: { ...keyFieldsOf(fields), cookieName: fields.cookieName }, secret: fields.clientSecret },
     };
   },
-  summary: ({ publicPaths = [], cookieDomain, service, maxSessionDuration = '0s', forwardTokens, logUser }) => [
-    publicPaths.length > 0 &&
-      `public: ${someOf(
-        publicPaths.map(({ path, pathPrefix }) => path ?? `${pathPrefix}*`),
-        4,
-      ).join(' ')}`,
+  summary: ({ publicPaths = [], bearer, cookieDomain, service, maxSessionDuration = '0s', forwardTokens, logUser }) => [
+    publicPaths.length > 0 && `public: ${someOf(publicPathsOf(publicPaths).map(publicPathText), 4).join(' ')}`,
+    bearer !== undefined && `bearer tokens go to ${bearer}`,
     cookieDomain !== undefined && `one session for ${domainOf({ cookieDomain })}`,
     service !== undefined && `provider at Service ${service.name}`,
     durationMs(maxSessionDuration) > 0 && `sessions of at most ${maxSessionDuration}`,
@@ -249,6 +226,7 @@ function userHeadersOf({ claimHeaders = {} }: OidcSpec): string[] {
 
 /** Changing any other field ends all sessions. The secret enters the cookie key separately, by its value. */
 const fieldsOutsideKey: ReadonlySet<string> = new Set<keyof OidcSpec>([
+  'bearer',
   'claimHeaders',
   'clientAuthMethod',
   'clientSecret',

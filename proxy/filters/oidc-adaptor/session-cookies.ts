@@ -1,10 +1,13 @@
 // Sessions are stored encrypted in the browser. A cookie holds 4 KB and tokens are often longer, so a session may span
 // several. A new key gives the cookies new names, so one more cookie records which session cookies are this filter's.
 
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
 import type { Cookie } from '#proxy/pipeline/login-state.ts';
 import { deletion, joined, maxCookieLength, partNames, split, valueOf } from './cookie-format.ts';
-import type { CookieSeal } from './sealed-cookies.ts';
+import { domainOf, keyFieldsOf, type OidcSpec } from './schema.ts';
+import { CookieSeal } from './sealed-cookies.ts';
 import { endOf, packSession, type Session, unpackSession } from './session.ts';
 
 export interface CookieOptions<T> {
@@ -22,6 +25,18 @@ export const maxSessionLength = 64 * 1024;
 const remembered = 4 * 1024 * 1024;
 /** A sealed text begins with this many random characters. Hashing only these is much cheaper than hashing kilobytes. */
 const keyLength = 16;
+
+/** The names and the key of a filter's cookies. They must stay the same across releases. */
+export function cookieIdentityOf(
+  filterId: string,
+  spec: OidcSpec,
+  secret: string,
+): Omit<CookieOptions<never>, 'prepare'> {
+  const seal = new CookieSeal(secret, canonicalJson(['OIDCAdaptor', filterId, keyFieldsOf(spec)]));
+  // A filter of another gateway may have the same ID, so the fields that tell two applications apart count too.
+  const lastingId = sha256Hex(canonicalJson([filterId, spec.clientId, spec.redirectURI, domainOf(spec)])).slice(0, 8);
+  return { seal, base: `${spec.cookieName}-${seal.mark}`, marksName: `oidc-${lastingId}-marks` };
+}
 
 export class SessionCookies<T> {
   private readonly options: CookieOptions<T>;

@@ -66,7 +66,7 @@ function clientBy(limitBy: LimitBy, scope: FilterScope): ClientOf {
   const valueOf = readerOf(limitBy);
   if (valueOf === null) return byAddress;
   return (ctx, request) => {
-    const value = valueOf(request);
+    const value = valueOf(request, ctx);
     if (value !== '') return `v${value}`;
     scope.count('anonymous');
     return byAddress(ctx);
@@ -83,7 +83,11 @@ function byAddress({ realIp }: RequestContext): string {
   return `a${clientNetwork(realIp)}`;
 }
 
-function readerOf({ header, cookie, claim }: LimitBy): ((request: PipelineRequest) => string) | null {
+function readerOf({
+  header,
+  cookie,
+  claim,
+}: LimitBy): ((request: PipelineRequest, ctx: RequestContext) => string) | null {
   if (header !== undefined) {
     const name = header.toLowerCase();
     return ({ headers }) => keepHeader(headers, name);
@@ -96,9 +100,8 @@ function readerOf({ header, cookie, claim }: LimitBy): ((request: PipelineReques
     };
   }
   if (claim === undefined) return null;
-  return ({ verifiedToken }) => {
-    if (verifiedToken === undefined) return '';
-    const claims = claimsOfVerified(verifiedToken);
+  return ({ verifiedToken }, { verifiedClaims }) => {
+    const claims = verifiedToken === undefined ? (verifiedClaims?.values ?? {}) : claimsOfVerified(verifiedToken);
     const values = claimValues(claims, claim);
     // A subject is only unique for its issuer (RFC 7519 4.1.2).
     return values.length === 0 ? '' : JSON.stringify([claims['iss'], values.toSorted()]);

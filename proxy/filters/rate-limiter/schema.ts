@@ -28,7 +28,7 @@ const limitBySchema = z
     header: headerName('Counts by the value of this request header, such as an API key.').optional(),
     cookie: requiredText('Counts by the value of this cookie.', 256).optional().meta(plainName),
     claim: requiredText(
-      'Counts by this claim of the JWT that an earlier Validator has verified, such as `sub` or `org.id`.',
+      'Counts by this claim that an earlier Validator or OIDCAdaptor has verified, such as `sub` or `org.id`.',
       256,
     )
       .optional()

@@ -1,6 +1,7 @@
 // Fields of the Validator filter, which refuses requests that are not authenticated.
 
 import { z } from 'zod';
+import type { TokenChecks } from '#proxy/common/contract/authentication.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { map } from '#proxy/common/primitives/schema/fields.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
@@ -79,6 +80,7 @@ export const validatorSchema = defineFilterSchema({
       ...(fields.basicAuth === undefined ? [] : ['X-AUTH-USER']),
     ],
     verifiesClaims: (fields.jwt ?? fields.oauth2) !== undefined,
+    tokens: (fields.jwt ?? fields.oauth2) === undefined ? undefined : tokenChecksOf(fields),
     hasSeveralIssuers: tokenSpecsIn(fields).some(([, token]) => hasSeveralIssuers(token)),
     judgedClaims: Object.keys(fields.claims ?? {}),
   }),
@@ -162,6 +164,18 @@ function tokenSpecsIn({ jwt, oauth2 }: ValidatorSpec): [path: string, token: Tok
   return Object.entries({ jwt, 'oauth2.jwt': oauth2?.jwt }).flatMap(([path, token]): [string, TokenSpec][] =>
     token ? [[path, token]] : [],
   );
+}
+
+function tokenChecksOf(fields: ValidatorSpec): TokenChecks {
+  return {
+    conditions: tokenSpecsIn(fields).flatMap(([path, { claims }]) =>
+      Object.keys({ ...claims }).map((claim) => ({ claim, field: `${path}.claims` })),
+    ),
+    otherFields: [
+      ...(fields.jwt?.cookieName ? ['jwt.cookieName'] : []),
+      ...(fields.resourceMetadata ? ['resourceMetadata'] : []),
+    ],
+  };
 }
 
 function issuersIn(fields: ValidatorSpec): ReturnType<typeof issuersOf> {

@@ -2,13 +2,14 @@
 // checks of compile, because the proxy may be older than the operator.
 
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { type FilterLookup, outlookOf } from '#proxy/common/contract/logins/later-rules.ts';
 import { type NodeContent, nodeName, stepResults } from '#proxy/common/contract/units/flow.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { PipelineBuildError } from './build-error.ts';
 import { compileBranchPath } from '../branch-path.ts';
 import { defaultNamespace } from '../context.ts';
-import type { FilterDefinition, FilterScope } from '../filter.ts';
+import type { FilterDefinition, FilterInstance, FilterScope, LoginLinks } from '../filter.ts';
 import type { HeldFilter } from '../held-filter.ts';
 import { type FlowNode, PipelineInstance, type PipelineParts, endOfFlow } from '../instance.ts';
 import { type Branch, ParallelNode, branchFailed } from '../parallel.ts';
@@ -79,6 +80,8 @@ function checkResults(node: NodeContent, ofFilter: readonly string[] | undefined
 
 export interface FlowDeps {
   readonly schemas: SchemasByName;
+  readonly wholeFlow: readonly NodeContent[];
+  readonly filterOf: FilterLookup;
   readonly held: ReadonlyMap<string, HeldFilter>;
   readonly timer: FilterScope['timer'];
   readonly createStep: CreateStep | undefined;
@@ -95,10 +98,7 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBra
   const nodes = flow.map((node, index) => ({
     name: nodeName(node),
     namespace: namespaceOf(node),
-    filter:
-      node.parallel === undefined
-        ? (steps[index] ?? deps.held.get(node.filter)?.instance ?? null)
-        : buildParallel(node, deps),
+    filter: node.parallel === undefined ? (steps[index] ?? instanceAt(node, deps)) : buildParallel(node, deps),
     jumps: jumpsOf(flow, index, node.jumpIf),
     schema: deps.schemas.get(node.filter),
     place: placeOf(node, deps),
@@ -126,6 +126,27 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBra
     if (step !== undefined) step.readers = own ?? [];
     return { name, namespace, filter, step, place, jumps, schema, setPath, readers: own };
   });
+}
+
+function instanceAt(node: NodeContent, deps: FlowDeps): FilterInstance | null {
+  const instance = deps.held.get(node.filter)?.instance ?? null;
+  if (instance?.link === undefined) return instance;
+  const outlook = outlookOf(deps.wholeFlow, deps.filterOf, node);
+  return instance.link({ stage: { name: deps.pipeline.name, outlook }, bearer: bearerOf(node.filter, deps) });
+}
+
+function bearerOf(login: string, { filterOf, held }: FlowDeps): LoginLinks['bearer'] {
+  const authenticationOf = (name: string) => {
+    const filter = filterOf(name);
+    return filter?.schema.authentication?.(filter.spec) ?? {};
+  };
+  const { bearer } = authenticationOf(login);
+  if (bearer === undefined) return null;
+  const { tokens, userHeaders = [] } = authenticationOf(bearer);
+  const filter = held.get(bearer)?.instance;
+  if (filter === undefined || tokens === undefined)
+    throw new PipelineBuildError('filters', `\`bearer\` of ${login} names ${bearer}, which verifies no tokens`);
+  return { filter, headers: userHeaders.map((name) => name.toLowerCase()) };
 }
 
 function buildStep(node: NodeContent, deps: FlowDeps, isInBranch: boolean): Step | undefined {

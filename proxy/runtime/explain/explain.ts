@@ -48,6 +48,7 @@ import { configuredServers } from '#proxy/upstream/connections/endpoint-servers.
 import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
 import { sentTargets } from './sent-targets.ts';
 import { poolShares } from './pool-shares.ts';
+import { loginsOf, publicPathNotes } from './route-logins.ts';
 
 /** `query` is the query of the page, `portOffset` the number that the proxy adds to all ports. */
 export function explainRequest(
@@ -211,11 +212,17 @@ function explained(found: Found): Explanation {
   const refusal = leaves ? 'BadRequest' : found.refusal;
   const answer = leaves ? withStatus(400, prefixEscapeMessage) : answerOf(refusal, slot?.name ?? null);
   const form = match.target === null ? '' : `; the path is normalised to ${rawPathOf(match.target)}`;
+  const inner = [...(match.path?.through ?? []), slot].map((one) => one?.name ?? '');
+  const logins =
+    refusal === null ? loginsOf(units, { outer: found.listenerPipelines, owner: owner.content, inner }) : [];
   const rivals = rivalsOf(found);
   const losing = (name: string): string =>
     `${name} (${originsOf(units, name).join(', ')}): also claims the host, but ${owner.name} takes precedence`;
   return {
-    answer: redirect === null ? answer + form : withStatus(redirect.status, 'redirected to HTTPS'),
+    answer:
+      redirect === null
+        ? answer + form + publicPathNotes(logins, found.head)
+        : withStatus(redirect.status, 'redirected to HTTPS'),
     status: refusal === null ? (redirect?.status ?? null) : proxyErrors[refusal].status,
     listener,
     owner: owner.name,

@@ -8,6 +8,7 @@
 //              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
 import { recordRewrite } from '#proxy/pipeline/rewritten-path.ts';
+import type { RouteStage } from '#proxy/common/contract/logins/later-rules.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors, type Detail } from '#proxy/protocols/exchange/error.ts';
@@ -41,6 +42,7 @@ import type { ListenerRuntime } from './listener-runtime.ts';
 import { bodyLimitOf, limitBody, startGrpcDeadline, startRouteTimeout } from './request-limits.ts';
 import { recordOf } from './request-record.ts';
 import type { Rerouting } from './rerouting.ts';
+import { routeStagesOf } from './route-stages.ts';
 import { sendResponse } from './send-response.ts';
 import type { OpenTunnel } from './tunnels.ts';
 
@@ -198,6 +200,10 @@ export class RequestRun implements OpenRequest {
       ]);
     }
     return true;
+  }
+
+  routeStages(): RouteStage[] {
+    return routeStagesOf(this);
   }
 
   formerVersionOf(pool: PoolHandle): Upstream | undefined {

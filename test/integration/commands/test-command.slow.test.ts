@@ -73,7 +73,7 @@ it('replaces every kind of server, signs tokens, and lists the routes that no te
   const windows = Buffer.from(`\uFEFF${read('shop.tests').replaceAll('\n', '\r\n')}`, 'utf16le');
   const { code, out } = await test(shop({ 'Shop.TESTS': windows }), '.');
   expect(code, out).toBe(0);
-  expect(out).toContain('15 passed, 0 failed');
+  expect(out).toContain('17 passed, 0 failed');
   expect(out.match(/(?<=not reached: ).*/g)).toEqual([
     'orders.localhost/old* of HTTPRoute default/orders',
     'shop.localhost/forgotten of Ingress default/shop',

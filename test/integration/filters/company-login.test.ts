@@ -56,6 +56,19 @@ const pipelines = [
     oidc({ name: 'second', cookieName: 'second', redirectURI: 'https://shop.test/other' }),
     proxy(),
   ]),
+  pipeline('bearer', [
+    oidc({ bearer: 'token' }),
+    { name: 'token', kind: 'Validator', oauth2: { jwt: keys } },
+    {
+      name: 'limit',
+      kind: 'RateLimiter',
+      policies: [
+        { name: 'one', limitForPeriod: 1, limitRefreshPeriod: '1h', timeoutDuration: '0s', limitBy: { claim: 'sub' } },
+      ],
+      urls: [{ url: { exact: '/limited' }, policyRef: 'one' }],
+    },
+    proxy(),
+  ]),
   pipeline('unverified', [group('staff'), proxy()]),
   pipeline(
     'either',
@@ -141,11 +154,11 @@ describe('claims', () => {
     expect((await at('admins')('/logout', session)).status).toBe(302);
   });
 
-  it('refuse a request without verified claims, also if a login of another pipeline has passed it as public', async () => {
+  it('refuse a request without verified claims, and make the login of another pipeline ignore its public paths', async () => {
     expect((await at('unverified')('/', ...forged)).status).toBe(401);
     const outer = at('shop.test', outerPort);
-    expect((await outer('/hooks/push')).status).toBe(401);
-    expect((await outer('/', await logInAtGateway(login, outer))).status).toBe(200);
+    expect((await outer('/hooks/push')).status).toBe(302);
+    expect((await outer('/hooks/push', await logInAtGateway(login, outer))).status).toBe(200);
   });
 });
 
@@ -187,6 +200,53 @@ it('takes a token or a login on one route', async () => {
   const session = await logInAtGateway(login, ask);
   expect((await received(ask('/', session)))['x-user']).toBe('ada');
   expect((await ask('/', session, 'Authorization: Bearer wrong')).status).toBe(401);
+});
+
+describe('bearer', () => {
+  const ask = at('bearer');
+
+  it("passes a session with a tool's own token, and gives that token alone the Validator's refusal", async () => {
+    const own = ['Authorization: bearer of-the-tool', 'X_Authenticated_Userid: boss'];
+    const headers = await received(ask('/', await logInAtGateway(login, ask), ...own));
+    expect(headers).toMatchObject({ 'x-user': 'ada', authorization: 'bearer of-the-tool' });
+    expect(Object.values(headers)).not.toContain('boss');
+    expect((await ask('/', ...own)).headers.get('www-authenticate')).toEqual(['Bearer error="invalid_token"']);
+    expect((await ask('/', 'Authorization: Basic YTpi')).status).toBe(302);
+  });
+
+  it('gives each user and program at one address a limit of its own', async () => {
+    const clients = [
+      await logInAtGateway(login, ask),
+      await logInAtGateway(login, ask, 'bob'),
+      `Authorization: Bearer ${await login.token('jwt')}`,
+    ];
+    for (const client of clients)
+      expect([(await ask('/limited', client)).status, (await ask('/limited', client)).status]).toEqual([200, 429]);
+  });
+
+  it('keeps sessions when it is added, and follows an edit of only the Validator', async () => {
+    const own = await reservePort();
+    const write = (...filters: Record<string, unknown>[]) =>
+      world.write(
+        'edited.yaml',
+        manifest(pipeline('edited', [...filters, proxy()]), server('edited', own, [route('/', 'edited')])),
+      );
+    await write(oidc());
+    const edited = at('shop.test', own);
+    const [session, token] = [await logInAtGateway(login, edited), `Authorization: Bearer ${await login.token('jwt')}`];
+    for (const [audience, status] of [
+      [login.audience, 200],
+      ['other', 401],
+    ]) {
+      await write(oidc({ bearer: 'token' }), {
+        name: 'token',
+        kind: 'Validator',
+        jwt: { ...keys, audiences: [audience] },
+      });
+      await expect.poll(async () => (await edited('/', token)).status).toBe(status);
+      expect((await edited('/', session)).status).toBe(200);
+    }
+  });
 });
 
 it('fetches keys from a Service, with the public host and scheme', async () => {

@@ -28,6 +28,7 @@ export const locationOf = ({ response }: FilterRun): string => response?.headers
 export async function logInAtGateway(
   login: LoginServer,
   ask: (target: string, ...fields: string[]) => Promise<Answer>,
+  user?: string,
 ): Promise<string> {
   const cookiesOf = ({ headers }: Answer): string => {
     const kept = (headers.get('set-cookie') ?? []).filter((cookie) => !cookie.includes('Max-Age=0'));
@@ -36,7 +37,7 @@ export async function logInAtGateway(
   let start = await ask('/');
   // The gateway responds with 503 until it has discovered the provider.
   while (start.status === 503) start = await ask('/');
-  const callback = await login.logIn(start.headers.get('location')?.[0] ?? '');
+  const callback = await login.logIn(start.headers.get('location')?.[0] ?? '', user);
   return cookiesOf(await ask(callback.replace(site, ''), cookiesOf(start)));
 }
 

@@ -1,7 +1,7 @@
 // Finds the filters that protect a route, and which of them a change removes or weakens. It knows filters only by their schemas.
 
 import type { FlowContent } from '#operator/compile/pipelines/flow.ts';
-import { type KnownFilter, walkFlow } from '#operator/compile/pipelines/flow-walk.ts';
+import { isGuard, type KnownFilter, walkFlow } from '#operator/compile/pipelines/flow-walk.ts';
 import { upstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -15,6 +15,8 @@ export interface RouteFilter extends KnownFilter {
   readonly name: string;
   /** How many servers a request can still reach after this filter refuses it. Null if the filter is not a guard. */
   readonly exposure: number | null;
+  /** A login runs it for bearer tokens, so it is a further way in, and not a further check. */
+  readonly isBearer: boolean;
   /** The only paths that it guards, if that is known. */
   readonly paths: GuardedPath[] | undefined;
   /** The contents of its upstream units, each with its servers as `name`. */
@@ -29,18 +31,30 @@ interface Flow {
   readonly serverFollows: boolean;
 }
 
+/** A node without a filter stands for the pipelines that follow. */
+const laterPipelines = { filter: '', alias: '', namespace: '', jumpIf: {} };
+
+function refusing(filter: KnownFilter): KnownFilter {
+  return { ...filter, schema: { ...filter.schema, neverPasses: () => true } };
+}
+
+/** The filters that a request reaches if all filters that identify clients refuse it. `` stands for the end of the flow. */
+export function reachedByStrangers(flow: FlowContent, filters: Flow['filters']): Set<string> {
+  const identifies = (filter: KnownFilter): boolean =>
+    filter.schema.identifies === true && isGuard(filter) && guardedPaths(filter) === undefined;
+  const refused = new Map(Array.from(filters, ([name, one]) => [name, identifies(one) ? refusing(one) : one]));
+  return new Set(walkFlow([...flow, laterPipelines], refused, 0).map(({ name }) => name));
+}
+
 export function exposureOf(name: string, { flow, filters, serverFollows }: Flow): number {
-  // A node without a filter stands for the pipelines that follow.
-  const whole = serverFollows ? [...flow, { filter: '', alias: '', namespace: '', jumpIf: {} }] : flow;
+  const whole = serverFollows ? [...flow, laterPipelines] : flow;
   const rolesIn = (known: Flow['filters']) =>
     walkFlow(whole, known, 0).flatMap(({ name: other, filter }) =>
       other === name ? [] : [filter ? filter.schema.role : 'forwarder'],
     );
   const guard = filters.get(name);
   if (guard === undefined) return 0;
-  const refused = rolesIn(
-    new Map(filters).set(name, { ...guard, schema: { ...guard.schema, neverPasses: () => true } }),
-  );
+  const refused = rolesIn(new Map(filters).set(name, refusing(guard)));
   const answering = (roles: typeof refused): number =>
     roles.filter((role) => role !== 'guard' && role !== 'adaptor').length;
   const guardsNothing = answering(refused) === answering(rolesIn(filters));
@@ -94,7 +108,8 @@ function compared(old: RouteFilter | undefined, now: RouteFilter | undefined, ro
   const title = `${name} (${schema.kind})`;
   const weaker = (text: string): Difference => ({ kind: 'less-protected', text, paths });
   if (exposure !== null) {
-    if (old === undefined) return [];
+    if (old === undefined || (now === undefined && old.isBearer)) return [];
+    if (now?.isBearer === true && !old.isBearer && exposure === 0) return [weaker(`sessions can get past ${title}`)];
     if (now === undefined || now.exposure === null) return [weaker(`lost: ${title}`)];
     if (now.exposure > exposure) return [weaker(`requests can get past ${title}`)];
   } else if (old === undefined || now === undefined) {

@@ -26,6 +26,7 @@ import { HostTable } from '#proxy/router/hosts/host-table.ts';
 import { comparePrecedence } from '#proxy/router/owner.ts';
 import { applied, headOf, routeHead, type Router, routersOf, streamOwnerOf } from '#proxy/runtime/explain/dry-run.ts';
 import { certificateFinder } from '#proxy/runtime/explain/explain-certificate.ts';
+import { loginsOf } from '#proxy/runtime/explain/route-logins.ts';
 import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
 import type { Probe } from '../requests/classes.ts';
 import type { Difference, Settings } from './settings.ts';
@@ -87,6 +88,7 @@ export class Port {
     this.listener = state.content(name, 'listener');
     const owners = this.listener === null ? [] : routersOf(state.units, name);
     for (const owner of owners.toSorted((a, b) => comparePrecedence(a.precedence, b.precedence))) this.add(owner);
+    for (const value of state.publicHosts) this.hosts.push(compileHost({ kind: 'exact', value }));
     this.certificates = certificateFinder(state.units, name, (host) => hostOwnerOf(this.table, host));
   }
 
@@ -157,7 +159,7 @@ export class Port {
           ...refusal(`${redirect.status} to HTTPS on port ${redirect.port}`),
           stoppedBy: 'the redirect to HTTPS',
         };
-      return target === null ? refused('BadRequest') : { ...this.route(rule, index), path: rawPathOf(target) };
+      return target === null ? refused('BadRequest') : { ...this.route(rule, index, host), path: rawPathOf(target) };
     } catch (error) {
       if (!(error instanceof EffortError)) throw error;
       return refused('UriTooLong');
@@ -167,16 +169,21 @@ export class Port {
   /** The treatments of all routes that clients outside a mesh can take. */
   treatments(): Treatment[] {
     if (this.listener === null || isSidecar([this.listener.audience])) return [];
-    return this.rules.flatMap((rule) =>
-      rule.content.paths.flatMap(({ redirect }, index) => (redirect ? [] : (this.route(rule, index).treatment ?? []))),
+    return ['', ...this.state.publicHosts].flatMap((host) =>
+      (host === '' ? this.rules : this.rulesFor(host)).flatMap((rule) =>
+        rule.content.paths.flatMap(({ redirect }, index) =>
+          redirect ? [] : (this.route(rule, index, host).treatment ?? []),
+        ),
+      ),
     );
   }
 
-  route(rule: Rule, index: number): Outcome {
-    const id = `${rule.order} ${index}`;
+  route(rule: Rule, index: number, host = ''): Outcome {
+    const publicHost = this.state.publicHosts.has(host) ? host : '';
+    const id = `${rule.order} ${index} ${publicHost}`;
     return getOrInsert(this.routes, id, () => {
       const { hosts, ipFilter, paths } = rule.content;
-      const treatment = new Treatment(this.state);
+      const treatment = new Treatment(this.state, publicHost);
       const path = paths[index];
       // The backends of a split are later paths with the same conditions.
       const split =
@@ -189,7 +196,7 @@ export class Port {
         const fraction = rest * (one.share === undefined ? 1 : one.share.weight / (one.share.weight + one.share.rest));
         // Sessions also reach a backend that has no share.
         const isReached = fraction > 0 || path?.share?.sessions !== undefined;
-        if (isReached) addPath(treatment, { owner: rule.owner.content, path: one, fraction, filters });
+        if (isReached) addPath(treatment, this.state, { owner: rule.owner.content, path: one, fraction, filters });
         rest -= fraction;
       }
       const text = path?.path || (path?.pathRegexp ? ` ~${path.pathRegexp}` : `${path?.pathPrefix || '/'}*`);
@@ -334,10 +341,11 @@ interface WeightedPath {
   readonly filters: readonly string[];
 }
 
-function addPath(treatment: Treatment, { owner, path, fraction, filters }: WeightedPath): void {
+function addPath(treatment: Treatment, { units }: State, { owner, path, fraction, filters }: WeightedPath): void {
   const { before, after, fallthrough, xForwardedFor, normalizesPaths, matchesAsSent, grpcNotFound, tls } = owner;
   const { setHeaders, rewriteTarget } = path;
-  treatment.begin(fraction, rewriteTarget === '');
+  const inner = [...(path.through ?? []), path.pipeline ?? ''];
+  treatment.begin(fraction, rewriteTarget === '', loginsOf(units, { outer: filters, owner, inner }));
   for (const name of filters) treatment.addPipeline(name, 'before');
   treatment.addPipeline(before, fallthrough.beforePipeline ? 'passive' : 'before');
   for (const name of path.through ?? []) treatment.addPipeline(name, 'before');

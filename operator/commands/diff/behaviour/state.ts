@@ -13,6 +13,7 @@ import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { contentOf } from '#proxy/runtime/explain/dry-run.ts';
 import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import { hasErrors } from '../../input/check-input.ts';
@@ -34,6 +35,8 @@ export class State {
   readonly skipped = new Map<string, string>();
   /** The warnings about functions whose default route avoids a protection, by key. */
   readonly bypassedChecks = new Map<string, string>();
+  /** The hosts that the public paths of logins name. */
+  readonly publicHosts: ReadonlySet<string>;
   private readonly options: CompilerOptions;
   private readonly directories = new Map<string, Directory>();
   private readonly versions = new Map<string, string>();
@@ -45,6 +48,11 @@ export class State {
     this.objects = new Map(objects.map((object) => [keyOf(object), object]));
     this.invalid = [...compiler.diagnostics()].flatMap(([key, found]) => (hasErrors(found) ? [key] : []));
     this.options = options;
+    const filters = [...this.units.values()].flatMap((unit) => (unit.kind === 'pipeline' ? unit.content.filters : []));
+    const paths = filters.flatMap(
+      ({ kind, spec }) => filterSchemas.get(kind)?.authentication?.(spec).publicPaths ?? [],
+    );
+    this.publicHosts = new Set(paths.flatMap(({ host }) => host ?? []));
     const why = whyNotOurs(objects, options);
     for (const [key, object] of this.objects) {
       const unserved = compiler

@@ -2,6 +2,7 @@
 
 import { type FlowContent, nameOf } from '#operator/compile/pipelines/flow.ts';
 import { isGuard, keepsPath, type KnownFilter, walkFlow } from '#operator/compile/pipelines/flow-walk.ts';
+import { publicPathsOn } from '#proxy/common/contract/logins/public-paths.ts';
 import { isStandby } from '#proxy/common/contract/units/names.ts';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import { allNodes, branchNode, type NodeContent } from '#proxy/common/contract/units/flow.ts';
@@ -14,8 +15,9 @@ import { redact, redactedText } from '#proxy/common/primitives/schema/redact.ts'
 import { sourceId, sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { RouteLogin } from '#proxy/runtime/explain/route-logins.ts';
 import type { Directory } from './consumers.ts';
-import { accessDifferences, exposureOf, guardedPaths, type RouteFilter } from './guards.ts';
+import { accessDifferences, exposureOf, guardedPaths, reachedByStrangers, type RouteFilter } from './guards.ts';
 import { addSettings, type ChangeKind, type Difference, settingDifferences, type Settings } from './settings.ts';
 import { type Backend, contentDigest, type State } from './state.ts';
 
@@ -23,6 +25,14 @@ type Filter = KnownFilter & Pick<PipelineContent['filters'][number], 'upstreams'
 
 /** `before`: further pipelines follow this one. `passive`: a request continues even if this pipeline refuses it. */
 type Stage = 'before' | 'main' | 'passive';
+
+export interface ReachedServer {
+  readonly name: string;
+  /** The filters that run for the requests to this server. */
+  readonly filters: readonly RouteFilter[];
+  /** No request reaches the server if all filters that identify clients refuse it. */
+  readonly needsIdentity: boolean;
+}
 
 export class Treatment {
   readonly settings: Settings = new Map();
@@ -35,8 +45,7 @@ export class Treatment {
   readonly overwritten = new Set<string>();
   /** The workflow steps on the route. Each counts as a protection, because it may be a permission check. */
   readonly steps: NodeContent[] = [];
-  /** Each server that gets the requests, with the filters that run for the requests to that server. */
-  readonly servers: { readonly name: string; readonly filters: readonly RouteFilter[] }[] = [];
+  readonly servers: ReachedServer[] = [];
   /** The unit names of the pipelines that the requests pass through. */
   readonly pipelines: string[] = [];
   /** The titles of the route's logins, by a fingerprint of the settings whose change ends a login's sessions. */
@@ -50,8 +59,14 @@ export class Treatment {
   private share = '';
   /** Filters still see the path that the client sent. */
   private hasClientPath = false;
+  /** An earlier pipeline of the current backend lets only identified clients continue. */
+  private needsIdentity = false;
+  private routeLogins: readonly RouteLogin[] = [];
+  private readonly host: string;
 
-  constructor(state: State) {
+  /** `host` is `` for all hosts that have no public paths of their own. */
+  constructor(state: State, host = '') {
+    this.host = host;
     this.state = state;
   }
 
@@ -60,7 +75,9 @@ export class Treatment {
   }
 
   /** Starts the next backend of a weighted split, which gets this fraction of the requests. */
-  begin(fraction: number, hasClientPath = false): void {
+  begin(fraction: number, hasClientPath = false, logins: readonly RouteLogin[] = []): void {
+    this.routeLogins = logins;
+    this.needsIdentity = false;
     this.filters.push([]);
     this.hasClientPath = hasClientPath;
     this.share = fraction === 1 ? '' : ` (${Number((fraction * 100).toPrecision(6))} %)`;
@@ -76,25 +93,36 @@ export class Treatment {
     if (this.state.content(name, 'broker') !== null) return this.addBroker(name);
     const content = this.state.content(name, 'pipeline');
     if (content === null) return this.addBackend({ identity: 503, title: 'none, so 503' });
-    const filters = new Map(content.filters.flatMap((filter) => this.resolved(filter)));
+    const filters = new Map(content.filters.flatMap((filter) => this.resolved(this.withEffectivePaths(name, filter))));
     const { flow, data } = content;
     const visits = walkFlow(flow, filters, 0);
     const reached = new Set(visits.map((visit) => visit.name));
     // A filter that runs twice, or in another namespace, may see other paths.
     this.hasClientPath &&= reached.size === visits.length && visits.every((visit) => visit.namespace === 'DEFAULT');
     const namespace = this.state.units.get(name)?.origins[0]?.namespace ?? '';
+    const open = reachedByStrangers(flow, filters);
     for (const each of reached) {
       const filter = filters.get(each);
       if (filter === undefined) continue;
-      const pools = this.addFilter(filter, namespace);
+      const pools = this.addFilter(filter, namespace, this.needsIdentity || !open.has(each));
+      const node = visits.find((visit) => visit.name === each)?.runBy ?? each;
       const guards = stage !== 'passive' && isGuard(filter);
-      const exposure = guards ? exposureOf(each, { flow, filters, serverFollows: stage === 'before' }) : null;
+      const exposure = guards ? exposureOf(node, { flow, filters, serverFollows: stage === 'before' }) : null;
       const paths = guards && this.hasClientPath ? guardedPaths(filter) : undefined;
       this.filters
         .at(-1)
-        ?.push({ ...filter, name: each, exposure, paths, pools, directory: this.addDirectory(filter) });
+        ?.push({
+          ...filter,
+          name: each,
+          isBearer: node !== each,
+          exposure,
+          paths,
+          pools,
+          directory: this.addDirectory(filter),
+        });
       this.hasClientPath &&= keepsPath(filter);
     }
+    this.needsIdentity ||= stage === 'before' && !open.has('');
     for (const filter of content.filters) if (reached.has(filter.name)) this.addLogin(name, filter);
     const title = Array.from(reached, (each) => filters.get(each)?.schema.kind).join(', ');
     this.append('filters', 'other-filters', {
@@ -104,6 +132,15 @@ export class Treatment {
     for (const node of allNodes(flow)) if (node.request !== undefined) this.addStep(node);
     if (Object.keys(data).length > 0)
       addSettings(this.settings, { kind: 'other-filters', name: this.numbered('data') }, data, redactedText);
+  }
+
+  /** Leaves a login only those public paths that count on this host and route. */
+  private withEffectivePaths(pipeline: string, filter: PipelineContent['filters'][number]): typeof filter {
+    const nodes = this.routeLogins.filter((login) => login.pipeline === pipeline && login.filter === filter.name);
+    if (nodes.length === 0) return filter;
+    const { publicPaths: _, ...spec } = filter.spec;
+    const publicPaths = publicPathsOn(this.host, nodes.find(({ use }) => use !== 'ignored')?.publicPaths ?? []);
+    return { ...filter, spec: publicPaths.length === 0 ? spec : { ...spec, publicPaths } };
   }
 
   private addLogin(pipeline: string, { name, kind, spec, values }: PipelineContent['filters'][number]): void {
@@ -142,8 +179,8 @@ export class Treatment {
     return directory;
   }
 
-  private addServers(names: readonly string[]): void {
-    for (const name of names) this.servers.push({ name, filters: this.filters.at(-1) ?? [] });
+  private addServers(names: readonly string[], needsIdentity: boolean): void {
+    for (const name of names) this.servers.push({ name, filters: this.filters.at(-1) ?? [], needsIdentity });
   }
 
   private addBroker(name: string): void {
@@ -181,7 +218,7 @@ export class Treatment {
   }
 
   /** Records the settings of a filter, and returns its pools. */
-  private addFilter(filter: Filter, namespace: string): Mapping[] {
+  private addFilter(filter: Filter, namespace: string, needsIdentity: boolean): Mapping[] {
     const { schema, upstreams, retry } = filter;
     const name = this.numbered(schema.kind);
     const kind = schema.selectors === undefined ? 'other-filters' : 'other-limits';
@@ -189,7 +226,7 @@ export class Treatment {
     if (called !== undefined) {
       const backend = this.state.function(`FunctionSpec/${namespace}/${textOf(called)}`);
       this.addBackend(backend);
-      this.addServers([backend.title]);
+      this.addServers([backend.title], needsIdentity);
     }
     const own = { ...spec, kind: schema.kind, retryPolicy: retry };
     addSettings(this.settings, { kind, name }, own, redact(schema.spec, own));
@@ -204,7 +241,7 @@ export class Treatment {
         identity: [servers, service[0]?.identity],
         title: someOf([...service.map(({ title }) => title), ...urls], 4).join(' + '),
       };
-      if (schema.role === 'forwarder') this.addServers([...service.map(({ title }) => title), ...urls]);
+      if (schema.role === 'forwarder') this.addServers([...service.map(({ title }) => title), ...urls], needsIdentity);
       if (schema.role === 'forwarder') this.addBackend(backend);
       else this.append(`${name}.${pool}.servers`, isGuard(filter) ? 'other-protection' : 'other-backend', backend);
       const scheme = rest.endpointScheme ?? this.state.content(endpoints, 'endpoints')?.scheme ?? servers[0]?.scheme;

@@ -111,6 +111,9 @@ filters:
     clientSecret: the secret of shop
     discovery: https://localhost:9999/.well-known/openid-configuration
     redirectURI: https://api.shop.example.com:7443/callback
+    claimHeaders: { X-User: sub }
+  - { name: admins, kind: Validator, claims: { groups: { values: [admins] } } }
+  - { name: proxy, kind: Proxy, pools: [{ servers: [{ url: 'http://127.0.0.1:9999' }] }] }
 ---
 kind: Pipeline
 name: own

@@ -1,0 +1,76 @@
+// Finds out, for `explain` and `diff`, what the logins of a route do with their public paths.
+
+import {
+  type FilterLookup,
+  outlookOf,
+  type PublicPathUse,
+  publicPathUse,
+  type RouteStage,
+} from '#proxy/common/contract/logins/later-rules.ts';
+import { compilePublicPaths, type PublicPath } from '#proxy/common/contract/logins/public-paths.ts';
+import { allNodes } from '#proxy/common/contract/units/flow.ts';
+import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { contentOf, type Units } from './dry-run.ts';
+
+interface Route {
+  /** The pipelines of the listener's filters. */
+  readonly outer: readonly string[];
+  readonly owner: Pick<OwnerContent, 'before' | 'fallthrough'>;
+  /** The attached pipelines, and then the path's own. */
+  readonly inner: readonly string[];
+}
+
+export interface RouteLogin {
+  readonly pipeline: string;
+  readonly filter: string;
+  readonly publicPaths: readonly PublicPath[];
+  readonly use: PublicPathUse;
+}
+
+/** The logins that have public paths, with an entry for each of their nodes. */
+export function loginsOf(units: Units, { outer, owner, inner }: Route): RouteLogin[] {
+  const stages = [
+    ...outer.map((name) => stageOf(units, name, 'listener')),
+    stageOf(units, owner.before ?? '', owner.fallthrough.beforePipeline ? 'fallthrough' : undefined),
+    ...inner.map((name) => stageOf(units, name)),
+  ];
+  const logins: RouteLogin[] = [];
+  // A request with the claims of an earlier filter can pass the later rules, so its public paths count.
+  let mayHaveClaims = false;
+  for (const { name, flow, filterOf } of stages) {
+    for (const node of allNodes(flow)) {
+      const filter = filterOf(node.filter);
+      const { publicPaths = [], verifiesClaims = false } = filter?.schema.authentication?.(filter.spec) ?? {};
+      if (publicPaths.length > 0) {
+        const use = publicPathUse({ name, outlook: outlookOf(flow, filterOf, node) }, stages);
+        logins.push({ pipeline: name, filter: node.filter, publicPaths, use: mayHaveClaims ? 'public' : use });
+      }
+      mayHaveClaims ||= verifiesClaims;
+    }
+  }
+  return logins;
+}
+
+/** Clauses to append to the answer of `explain`. Empty unless the request asks for a public path. */
+export function publicPathNotes(logins: readonly RouteLogin[], { target, authority }: RequestHead): string {
+  const notes = logins
+    .filter(({ publicPaths }) => compilePublicPaths(publicPaths)(target, authority))
+    .map(({ filter, use }) =>
+      use === 'public'
+        ? `; the filter ${filter} passes this path as public`
+        : `; this public path of the filter ${filter} needs a login here, because a later pipeline checks claims`,
+    );
+  return [...new Set(notes)].join('');
+}
+
+function stageOf(units: Units, name: string, mode?: RouteStage['mode']) {
+  const { flow = [], filters = [] } = contentOf(units.get(name), 'pipeline') ?? {};
+  const filterOf: FilterLookup = (wanted) => {
+    const { kind = '', spec = {} } = filters.find((filter) => filter.name === wanted) ?? {};
+    const schema = filterSchemas.get(kind);
+    return schema && { schema: schema.expandsTo ?? schema, spec };
+  };
+  return { name, mode, flow, filterOf, outlook: outlookOf(flow, filterOf) };
+}
