@@ -79,8 +79,9 @@ export class OwnContext implements Context {
     });
   }
 
-  tag(text: string): void {
-    this.ctx.addTag(text);
+  /** A module in plain JavaScript can pass anything, and an object must not pass for a diagnosis. */
+  tag(text: unknown): void {
+    this.ctx.addTag(String(text));
   }
 }
 
