@@ -27,6 +27,9 @@ const deadlineMarginMs = 250;
 /** Methods whose calls may be repeated however they have ended (RFC 9110 9.2.2). */
 export const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 
+/** Methods that only read (RFC 9110 9.2.1). */
+export const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD']);
+
 const notServersFault: CallEnd = { status: 0 };
 
 /** The gRPC status in a server's headers or trailers. The client's own deadline counts as CANCELLED. */

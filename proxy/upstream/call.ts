@@ -19,14 +19,13 @@ import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
 import { maxTimerMs } from '#proxy/common/process/timers.ts';
 import type { AwaitingCall, Withdrawal } from './health/awaited.ts';
 import type { Deadline, DeadlineQueue } from './resilience/deadlines.ts';
-import { AwaitedTrailers, endByError, serverGrpcStatus, idempotent } from './call-end.ts';
+import { AwaitedTrailers, endByError, serverGrpcStatus, idempotent, safeMethods } from './call-end.ts';
 import { type CallOwner, checksUntilStalled } from './call-owner.ts';
 import type { OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
 import { type ConnectingCall, Connector } from './connector.ts';
 import type { Target } from './connections/target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
-const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
 export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectingCall, Deadline, AwaitingCall {
   due = 0;

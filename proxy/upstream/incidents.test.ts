@@ -1,7 +1,7 @@
 // How a pool behaves while many of its servers have trouble, and afterwards. The sockets are real, and the clock is not.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { standbyOf } from '#proxy/common/contract/units/names.ts';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -255,6 +255,18 @@ describe('`leastRequest`', () => {
     }
     expect(received.slice(8).filter((pod) => pod === 0)).toHaveLength(share);
   });
+
+  it('gives an idle Pod in its slow start no more than its turn', async () => {
+    const { send, setReady, clock, upstream } = await start(many(4, 'hangs'), { selection, slowStart: 1000 });
+    setReady(1, 2, 3);
+    for (let i = 0; i < 30; i++) send();
+    setReady(0, 1, 2, 3);
+    const takenOf = (count: number): number => Array.from({ length: count }, () => send()).filter(({ call }) => call?.endpoint === upstream.readyServers[0]).length;
+    clock.advance(600);
+    expect(takenOf(8)).toBe(2);
+    clock.advance(400);
+    expect(takenOf(8)).toBe(8);
+  });
 });
 
 describe('a pool with a standby', () => {
@@ -270,6 +282,21 @@ describe('a pool with a standby', () => {
     expect(send().failure).toBeNull();
     clock.advance(4000);
     expect(send().failure?.code).toBe('NoEndpoint');
+  });
+
+  it.each([
+    { method: 'GET', isDown: true, isLostRead: true },
+    { method: 'GET', isDown: false, isLostRead: false },
+    { method: 'PUT', isDown: true, isLostRead: false },
+  ])('offers the standby the retry of a timeout only for a read at a dead Pod: %j', async ({ method, isDown, isLostRead }) => {
+    const { upstream, clock, runUntil, received } = await start(['hangs'], { hasStandby: true, retry, timeout: 1000 });
+    const sent = Object.assign(new Answer(), { hasStandby: true, repeated: vi.fn() });
+    const call = upstream.send(makeRequest({ method }), sent);
+    await runUntil(() => received.length === 1);
+    if (isDown) upstream.silent.avoid(call.endpoint, clock.now());
+    clock.advance(1000);
+    call.cancel(clientLeft);
+    expect(sent.repeated.mock.calls).toMatchObject([[{ isLostRead }]]);
   });
 
   it('keeps a distant Pod whose client has given up', async () => {

@@ -49,6 +49,8 @@ export interface FailedAttempt {
   readonly error: ProxyError | null;
   /** Milliseconds until the next attempt. */
   readonly wait: number;
+  /** A GET or HEAD has timed out at a server that no longer answers connection attempts. Its retry may use the standby. */
+  readonly isLostRead?: boolean;
 }
 
 export interface UpstreamCallbacks {

@@ -109,7 +109,7 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
   private startedAt: number;
   private readonly turn: Deferred<PoolResult>;
   private call: UpstreamCall | null = null;
-  /** Null unless the pool has a standby and no server can have received the request yet. */
+  /** Null unless the pool has a standby that may still get the request. */
   private movable: MovableRequest | null = null;
   /** Only if the request is traced: the headers that are sent, and the span of the current attempt. */
   private headers: HeaderList | null = null;
@@ -180,8 +180,8 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
     this.turn.complete(this.resultOf(head));
   }
 
-  repeated({ endpoint, status, error, wait }: FailedAttempt): void {
-    if (error === null || !reachedNoServer(error)) this.movable = null;
+  repeated({ endpoint, status, error, wait, isLostRead = false }: FailedAttempt): void {
+    if (error === null || !(isLostRead || reachedNoServer(error))) this.movable = null;
     this.note(status, error, endpoint);
     this.startedAt = this.scope.now() + wait;
     if (this.headers !== null) this.passTraceOn(this.headers);

@@ -12,9 +12,10 @@ import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchan
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { grpcCode, httpStatusOf, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { isGrpcCancellation, idempotent, reachedNoServer } from '../call-end.ts';
+import { isGrpcCancellation, idempotent, reachedNoServer, safeMethods } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { discardAnswer } from '../discard.ts';
+import type { SilentEndpoints } from '../health/silent.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '../upstream.ts';
 
@@ -23,6 +24,7 @@ export type RetryPolicy = NonNullable<UpstreamContent['retry']>;
 export interface RetryOwner {
   readonly clock: Clock & { random(): number };
   readonly retryBudget: RetryBudget;
+  readonly silent: SilentEndpoints;
   /** Attempts in progress. */
   readonly active: number;
   /** Estimates the attempts of all threads that wait for a response. */
@@ -103,6 +105,13 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     return status === 503 && this.deps.isStandby && headers.get('retry-after') !== undefined;
   }
 
+  /** When a node dies, each of its idle connections swallows one request before any connection attempt reveals the loss. */
+  private isLostRead(cause: ProxyError | null): boolean {
+    const { owner, request } = this;
+    if (cause?.code !== 'UpstreamTimeout' || !safeMethods.has(request.method) || !this.hasStandby) return false;
+    return owner.silent.isDown(this.endpoint, owner.clock.now());
+  }
+
   private attempt(): void {
     this.attempts++;
     this.call = null;
@@ -114,19 +123,19 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   private mayRepeat(cause: ProxyError | null): boolean {
     const unsent = cause !== null && (cause.retry === 'unsent' || cause.code === 'NoEndpoint');
     if (cause !== null && (final.has(cause.code) || (cause.source !== 'upstream' && !unsent))) return false;
-    const decision = this.decide(unsent, cause?.code === 'UpstreamTimeout');
+    const decision = this.decide(unsent, cause?.code === 'UpstreamTimeout' && !unsent && !this.isLostRead(cause));
     this.deps.count(decision);
     return decision === 'retry';
   }
 
   /** A request that the server may have processed is only repeated if it is idempotent (RFC 9110 9.2.2). */
-  private decide(unsent: boolean, timedOut: boolean): UpstreamEvent {
+  private decide(unsent: boolean, mayStillRun: boolean): UpstreamEvent {
     const { policy, request, owner } = this;
     if (this.attempts >= policy.attempts) return 'retry_attempts_exhausted';
     const safe = unsent || policy.anyMethod === true || idempotent.has(request.method);
     if (!safe || !canResend(request.body)) return 'retry_not_repeatable';
     // Servers usually finish a request that has timed out, so its retry would keep an overloaded pool from catching up.
-    if (timedOut && !unsent && owner.waitingInProxy > maxQuietCalls && owner.isTroubleCommon(this.endpoint))
+    if (mayStillRun && owner.waitingInProxy > maxQuietCalls && owner.isTroubleCommon(this.endpoint))
       return 'retry_pool_overloaded';
     return owner.retryBudget.take(owner.clock.now()) ? 'retry' : 'retry_budget_exhausted';
   }
@@ -135,7 +144,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     const { endpoint } = this;
     (this.failed ??= new Set()).add(endpoint);
     const wait = waitBefore(this.policy, this.attempts, this.owner.clock.random());
-    this.callbacks.repeated?.({ endpoint, status, error: cause, wait });
+    this.callbacks.repeated?.({ endpoint, status, error: cause, wait, isLostRead: this.isLostRead(cause) });
     this.cancelWait = this.owner.clock.timer(wait, () => {
       this.cancelWait = null;
       this.attempt();
