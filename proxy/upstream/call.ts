@@ -26,7 +26,6 @@ import { type ConnectingCall, Connector } from './connector.ts';
 import type { Target } from './connections/target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
-
 export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectingCall, Deadline, AwaitingCall {
   due = 0;
   previous: Deadline | null = null;

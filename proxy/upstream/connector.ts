@@ -87,6 +87,8 @@ export class Connector implements ConnectionWaiter {
     const { call } = this;
     this.cancelAttempt = null;
     call.target.connected(call.address);
+    // A sidecar accepts connections even while its application refuses them.
+    if (!call.owner.callsSidecars) call.target.forgetRefusal(call.address);
     call.connected(connection);
   }
 

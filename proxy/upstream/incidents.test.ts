@@ -12,12 +12,12 @@ import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { Answer, makeRequest } from '#test/support/harness/upstream-call.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startDeafPort } from '#test/support/servers/deaf-port.ts';
-import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { answer, type RawOrigin, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { UpstreamSlot } from './slot.ts';
 import { createUpstream } from './upstream-instance.ts';
 
 /** A number is the status that the Pod sends. */
-type Pod = number | 'hangs' | 'refuses' | 'silent';
+type Pod = number | 'hangs' | 'refuses' | 'silent' | 'onlySidecar';
 
 const outliers = { failures: 5, baseMs: 30_000, maxMs: 300_000, maxPercent: 50, codes: [] };
 const retry = { attempts: 2, wait: 0, growth: 1, jitter: 0, codes: [] };
@@ -33,10 +33,15 @@ async function start(pods: Pod[], content: Partial<UpstreamContent>, { name = 'u
   const startPod = async (pod: Pod, index: number): Promise<number> => {
     if (pod === 'refuses') return reservePort();
     if (pod === 'silent') return rest.use(await startDeafPort()).port;
-    const origin = await startRawOrigin((connection) =>
+    const origin: RawOrigin = await startRawOrigin((connection) =>
       connection.onRequest(() => {
         received.push(index);
-        if (pods[index] !== 'hangs') connection.send(answer(`${index}`, `HTTP/1.1 ${pods[index]} X\r\nRetry-After: 9`));
+        if (pod === 'onlySidecar')
+          connection.send(
+            answer('', `HTTP/1.1 503 X\r\nConnection: close\r\nX-Mesh-Undelivered: 127.0.0.1:${origin.port}`),
+          );
+        else if (pods[index] !== 'hangs')
+          connection.send(answer(`${index}`, `HTTP/1.1 ${pods[index]} X\r\nRetry-After: 9`));
       }),
     );
     return rest.use(origin).port;
@@ -180,6 +185,14 @@ describe('among Pods that refuse connections', () => {
     const { ask } = await start(many(10, 'refuses'), {});
     expect([(await ask()).attempts, (await ask()).attempts]).toEqual([10, 4]);
   });
+
+  it('sidecars whose applications refuse are treated alike', async () => {
+    const { ask, received } = await start(many(10, 'onlySidecar'), { endpoints: 'endpoints/ServiceMesh/a/b/main' });
+    for (const attempts of [10, 4]) {
+      await ask();
+      expect(received.splice(0)).toHaveLength(attempts);
+    }
+  });
 });
 
 describe('a circuit breaker', () => {
@@ -261,7 +274,9 @@ describe('`leastRequest`', () => {
     setReady(1, 2, 3);
     for (let i = 0; i < 30; i++) send();
     setReady(0, 1, 2, 3);
-    const takenOf = (count: number): number => Array.from({ length: count }, () => send()).filter(({ call }) => call?.endpoint === upstream.readyServers[0]).length;
+    const takenOf = (count: number): number =>
+      Array.from({ length: count }, () => send()).filter(({ call }) => call?.endpoint === upstream.readyServers[0])
+        .length;
     clock.advance(600);
     expect(takenOf(8)).toBe(2);
     clock.advance(400);
@@ -288,16 +303,23 @@ describe('a pool with a standby', () => {
     { method: 'GET', isDown: true, isLostRead: true },
     { method: 'GET', isDown: false, isLostRead: false },
     { method: 'PUT', isDown: true, isLostRead: false },
-  ])('offers the standby the retry of a timeout only for a read at a dead Pod: %j', async ({ method, isDown, isLostRead }) => {
-    const { upstream, clock, runUntil, received } = await start(['hangs'], { hasStandby: true, retry, timeout: 1000 });
-    const sent = Object.assign(new Answer(), { hasStandby: true, repeated: vi.fn() });
-    const call = upstream.send(makeRequest({ method }), sent);
-    await runUntil(() => received.length === 1);
-    if (isDown) upstream.silent.avoid(call.endpoint, clock.now());
-    clock.advance(1000);
-    call.cancel(clientLeft);
-    expect(sent.repeated.mock.calls).toMatchObject([[{ isLostRead }]]);
-  });
+  ])(
+    'offers the standby the retry of a timeout only for a read at a dead Pod: %j',
+    async ({ method, isDown, isLostRead }) => {
+      const { upstream, clock, runUntil, received } = await start(['hangs'], {
+        hasStandby: true,
+        retry,
+        timeout: 1000,
+      });
+      const sent = Object.assign(new Answer(), { hasStandby: true, repeated: vi.fn() });
+      const call = upstream.send(makeRequest({ method }), sent);
+      await runUntil(() => received.length === 1);
+      if (isDown) upstream.silent.avoid(call.endpoint, clock.now());
+      clock.advance(1000);
+      call.cancel(clientLeft);
+      expect(sent.repeated.mock.calls).toMatchObject([[{ isLostRead }]]);
+    },
+  );
 
   it('keeps a distant Pod whose client has given up', async () => {
     const { send, clock, outcomes, runUntil, upstream } = await start([200], { hasStandby: true });

@@ -133,8 +133,11 @@ export class Target {
   }
 
   connected(index: number): void {
-    if (this.avoidUntil !== null) this.avoidUntil[index] = 0;
     if (this.dualStack !== null) this.dualStack.working = this.familyAt(index);
+  }
+
+  forgetRefusal(index: number): void {
+    if (this.avoidUntil !== null) this.avoidUntil[index] = 0;
   }
 
   /** Whether the latest connection to this address has failed, a short time ago. */

@@ -95,6 +95,24 @@ it.each([
   expect(await failures(600)).toBe(5);
 });
 
+it('ejects no Pod while all have UNAVAILABLE, in their heads or trailers', async () => {
+  await serve([await startBadPod(false), await startBadPod(true)], { unset: ['circuitBreaker'] });
+  expect(await failures(30)).toBe(30);
+  expect(
+    gateway.world
+      .proxy()
+      .runtime.pools.all()
+      .map(({ ejections }) => ejections),
+  ).toEqual([0]);
+});
+
+it('keeps using Pods that all lack the health service, with `failOpen`', async () => {
+  await serve(good, { healthCheck: { grpc: { service: 'unknown' }, failOpen: true } });
+  const unhealthy = () => gateway.world.proxy().runtime.pools.all()[0]?.check?.checker.unhealthy.size;
+  await expect.poll(unhealthy, { timeout: 20_000 }).toBe(3);
+  expect(await failures(6)).toBe(0);
+});
+
 it('lets no call fail if the user allows retries', async () => {
   await serve([...good, await startBadPod(false)], { retry: { retryNonIdempotent: true } });
   expect(await failures(40)).toBe(0);
