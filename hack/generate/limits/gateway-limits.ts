@@ -6,6 +6,7 @@ import { maxPerNamespace, podPorts } from '#operator/dialects/gateway-api/servic
 import { knativeBounds } from '#operator/dialects/knative/routes.ts';
 import { maxNamesPerManager } from '#operator/features/acme/inventory.ts';
 import { maxNamesPerObject } from '#operator/features/acme/compile/certificates.ts';
+import { maxProbesPerSecond } from '#operator/features/acme/probes.ts';
 import { maxJobsPerManager } from '#operator/features/acme/renewer.ts';
 import { maxAttached } from '#operator/dialects/ingress/resources/filters-annotation.ts';
 import { maxPageBytes, maxPageRequests, pageTimeoutMs } from '#proxy/filters/error-pages/schema.ts';
@@ -44,6 +45,7 @@ export const gatewayRows = [
     'none',
     'an error in its status; `easegress_acme_failures`',
   ],
+  ['ACME: probes of waiting hosts per second', count(maxProbesPerSecond), 'none', 'the hosts take turns'],
   ['ACME: concurrent orders of an AutoCertManager', count(maxJobsPerManager), 'none', 'further orders wait'],
   [
     'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',

@@ -9,7 +9,7 @@ import type { CompileDelta } from '#operator/compile/result.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import { type WantedCertificate, problemKind, challengeKind, wantedPrefix } from './compile/certificates.ts';
 import type { ResolvedManager } from './compile/managers.ts';
-import { currentFailure, nextAttempt, type ManagerConfig } from './schedule.ts';
+import { answeredChallenge, currentFailure, nextAttempt, type ManagerConfig } from './schedule.ts';
 import { type Storage, type CertificateRecord, certificateRecord, readRecord } from './storage/storage.ts';
 
 export interface Manager extends ManagerConfig {
@@ -78,12 +78,13 @@ export class Inventory {
       } catch (error) {
         this.unreadable.set(id, messageOf(error));
       }
-      const { issued, order } = this.records.get(id) ?? {};
+      const loaded = this.records.get(id);
+      const issued = loaded?.issued;
       const secret = issued && {
         type: 'kubernetes.io/tls',
         stringData: { 'tls.crt': issued.certificate, 'tls.key': issued.key },
       };
-      const challenge = order?.challenge?.type === 'dns-01' ? undefined : order?.challenge;
+      const challenge = loaded && answeredChallenge(loaded);
       return [internalObjectEvent('Secret', `acme-${id}`, secret), internalObjectEvent(challengeKind, id, challenge)];
     });
   }

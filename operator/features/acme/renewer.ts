@@ -1,27 +1,31 @@
 // Runs on the leading operator: starts a job for each certificate that is due to be ordered or renewed, and stores its
 // outcome. The ACME protocol itself is in orders/.
 
+import { randomUUID } from 'node:crypto';
 import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { systemClock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
+import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { StartContext } from '#operator/extension.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import type { ChallengeType, WantedCertificate } from './compile/certificates.ts';
 import type { Issuer, Job } from './orders/issuer.ts';
 import { type Inventory, type Manager, type CertificateState, formatTime } from './inventory.ts';
-import { failureAfter, hasStaleAttempt } from './schedule.ts';
-import type { CertificateRecord, Storage } from './storage/storage.ts';
+import { type Probe, Prober, sendProbe } from './probes.ts';
+import { allowsEarlyAttempt, answeredChallenge, failureAfter, hasStaleAttempt, withEarlyAttempt } from './schedule.ts';
+import type { CertificateRecord, Challenge, Storage } from './storage/storage.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 
-export interface RenewerDeps extends Pick<StartContext, 'leadership' | 'log' | 'compiler' | 'proxy'> {
+export interface RenewerDeps extends Pick<StartContext, 'leadership' | 'log' | 'compiler' | 'proxy' | 'settings'> {
   readonly inventory: Inventory;
   readonly storage: Storage;
   readonly policy: ConnectPolicy;
   readonly acks: () => AckState;
-  /** Called when a job has ended. The owner must then call `reconcile()`. */
+  /** Called when a job has ended or a probe has succeeded. The owner must then call `reconcile()`. */
   readonly changed: () => void;
 }
 
@@ -49,6 +53,7 @@ export class Renewer implements AsyncDisposable {
     string,
     { readonly state: CertificateState; readonly stop: AbortController; readonly done: Promise<void> }
   >();
+  private readonly prober: Prober;
   private readonly issuers = new WeakMap<Manager, Issuer>();
   /** The Gateways that have a plain HTTP port; `` stands for the shared ports. Cached until the next `reconcile()`. */
   private plainGateways: Set<string> | null = null;
@@ -60,6 +65,10 @@ export class Renewer implements AsyncDisposable {
 
   constructor(deps: RenewerDeps) {
     this.deps = deps;
+    // Tenants choose their hosts, also those of the operator's own AutoCertManager, so probes must not enter the cluster.
+    const outbound = new Outbound(deps.policy, deps.settings.tenancy === 'strict' ? new Set() : null);
+    const ask = (probe: Probe, signal: AbortSignal): Promise<boolean> => sendProbe(outbound, probe, signal);
+    this.prober = new Prober({ clock: systemClock, ask, onReached: deps.changed });
     const isRestart = deps.storage.texts.size > 0;
     this.fleetKnownAt = isRestart && deps.proxy === null ? performance.now() + reconnectMs : 0;
   }
@@ -78,13 +87,15 @@ export class Renewer implements AsyncDisposable {
       leadership.leading && !this.isDisposed ? [...inventory.states()].filter(({ obstacle }) => obstacle === null) : [];
     const managers = new Map(states.map(({ wanted, manager }) => [wanted.id, manager]));
     for (const [id, { state, stop }] of this.jobs) if (managers.get(id) !== state.manager) stop.abort();
+    this.prober.watch(probesOf(states, now));
     if (this.isDisposed || !leadership.leading) return;
     let wakeAt = now + maxSleepMs;
     const due: CertificateState[] = [];
     for (const state of states) {
       const { wanted, record, manager, nextAttempt } = state;
       const dueAt = Math.min(nextAttempt, record.order === undefined ? (record.issued?.askAt ?? Infinity) : Infinity);
-      if (dueAt > now && !hasStaleAttempt(record, manager, now)) wakeAt = Math.min(wakeAt, dueAt);
+      const isDue = dueAt <= now || hasStaleAttempt(record, manager, now) || this.prober.hasReached(wanted.id);
+      if (!isDue) wakeAt = Math.min(wakeAt, dueAt);
       else if (!this.jobs.has(wanted.id)) due.push(state);
     }
     this.plainGateways = null;
@@ -141,6 +152,7 @@ export class Renewer implements AsyncDisposable {
   private async run(state: CertificateState, stop: AbortSignal): Promise<void> {
     const { wanted, manager, record, nextAttempt } = state;
     const { log, storage, policy } = this.deps;
+    const hasReached = this.prober.hasReached(wanted.id);
     const orders = await import('./orders/issuer.ts');
     const issuer = this.issuers.get(manager) ?? new orders.Issuer(wanted.manager, manager.resolved, storage, policy);
     this.issuers.set(manager, issuer);
@@ -148,6 +160,13 @@ export class Renewer implements AsyncDisposable {
     if (hasStaleAttempt(record, manager, Date.now())) {
       await issuer.removeDnsRecord(job);
       return job.save({ order: undefined, failure: undefined });
+    }
+    if (hasReached && record.failure !== undefined) {
+      log.info(
+        { object: wanted.manager, name: wanted.name },
+        'the name reaches the proxies; ending its wait for a certificate',
+      );
+      return job.save({ failure: withEarlyAttempt(record.failure, Date.now()) });
     }
     if (nextAttempt > Date.now() && record.issued !== undefined) return issuer.updateRenewalInfo(job, record.issued);
     const counts = getOrInsert(this.outcomes, wanted.manager, () => ({ issued: 0, failed: 0 }));
@@ -163,7 +182,7 @@ export class Renewer implements AsyncDisposable {
         : error;
       const failed = await issuer.handleFailure(job, reason);
       const failure = failureAfter(record, failed, manager, Date.now());
-      await job.save({ failure, order: failed.order });
+      await job.save({ failure: { ...failure, probe: this.newProbe(job) }, order: failed.order });
       counts.failed++;
       log.warn(
         { ...fields, reason: failed.message, nextAttempt: formatTime(failure.retryAt) },
@@ -172,14 +191,22 @@ export class Renewer implements AsyncDisposable {
     }
   }
 
+  /** Undefined unless an HTTP or TLS challenge has failed. The answer is not part of the request, so no echo can give it. */
+  private newProbe({ wanted, record }: Job): Challenge | undefined {
+    const [type] = this.usableChallenges(wanted);
+    if (type === undefined || answeredChallenge(record) === undefined) return undefined;
+    return { type, token: randomUUID(), keyAuthorization: randomUUID() };
+  }
+
   private createJob({ wanted, record: first }: CertificateState, stop: AbortSignal): Job {
     const { storage, leadership } = this.deps;
     const signal = AbortSignal.any([stop, AbortSignal.timeout(maxJobMs)]);
     let record = first;
     let text = storage.texts.get(wanted.id);
     const usable = this.usableChallenges(wanted);
-    // Each refused order moves the next challenge type to the front.
-    const offset = (record.failure?.refusals ?? 0) % usable.length;
+    // Each refused order moves the next challenge type to the front. An early attempt uses the type of its probe.
+    const { refusals = 0, early } = record.failure ?? {};
+    const offset = (early?.regularAt ?? 0) > Date.now() ? 0 : refusals % usable.length;
     return {
       wanted,
       signal,
@@ -227,4 +254,14 @@ export class Renewer implements AsyncDisposable {
         );
     }
   }
+}
+
+/** The probes that could end a wait now, by certificate ID. */
+function probesOf(states: readonly CertificateState[], now: number): Map<string, Probe> {
+  const probes = new Map<string, Probe>();
+  for (const { wanted, record, manager } of states) {
+    const challenge = allowsEarlyAttempt(record, manager, now) ? answeredChallenge(record) : undefined;
+    if (challenge !== undefined) probes.set(wanted.id, { ...challenge, host: wanted.name });
+  }
+  return probes;
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { randomOf } from '#test/support/random.ts';
 import { managerKind, readManager } from './resources/manager.ts';
-import { failureAfter, issuerOf, nextAttempt } from './schedule.ts';
+import { allowsEarlyAttempt, failureAfter, issuerOf, nextAttempt, withEarlyAttempt } from './schedule.ts';
 
 const day = 86_400_000;
 const specOf = (more = {}) => managerKind.schema.parse({ email: 'a@b.test', ...more });
@@ -44,6 +45,40 @@ describe('a name that the CA refuses', () => {
       failure = failureAfter({ ...record, failure }, failed, config, failure.retryAt);
     }
     expect(Math.min(...times.slice(5).map((time, index) => time - (times[index] ?? 0)))).toBeGreaterThan(day / 24);
+  });
+
+  /** The minutes of all attempts in a month, of which each is refused. */
+  function attemptsWith(isReached: () => boolean, hasAlternative: boolean): number[] {
+    const refusal = { ...failed, hasAlternative };
+    let failure = failureAfter(record, refusal, config, 0);
+    const minutes = [0];
+    for (let now = 0; now < 30 * day; now += 60_000) {
+      if (allowsEarlyAttempt({ ...record, failure }, config, now) && isReached())
+        failure = withEarlyAttempt(failure, now);
+      if (failure.retryAt > now) continue;
+      minutes.push(now / 60_000);
+      failure = failureAfter({ ...record, failure }, refusal, config, now);
+    }
+    return minutes;
+  }
+
+  it.each([1, 0.2, 0.03, 0.01])(
+    'keeps its regular attempts and the limits, if a share of %d of probes is wrong',
+    (share) => {
+      for (let seed = 0; seed < 6; seed++) {
+        const random = randomOf(seed);
+        const regular = attemptsWith(() => false, seed % 2 === 0);
+        const all = attemptsWith(() => random() < share, seed % 2 === 0);
+        expect(regular.filter((minute) => !all.includes(minute))).toEqual([]);
+        expect(all.length - regular.length).toBe(10);
+        expect(Math.min(...all.slice(5).map((minute, index) => minute - (all[index] ?? 0)))).toBeGreaterThan(60);
+      }
+    },
+  );
+
+  it("lets no probe end the CA's Retry-After", () => {
+    const failure = failureAfter(record, { ...failed, retryAfter: day }, config, 0);
+    expect(allowsEarlyAttempt({ ...record, failure }, config, 1)).toBe(false);
   });
 
   const otherCa = { directoryURL: 'https://other.test/dir' };

@@ -3,7 +3,7 @@
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { truncated } from '#proxy/common/primitives/text/wording.ts';
 import type { ManagerSpec } from './resources/manager.ts';
-import type { CertificateRecord, Issued } from './storage/storage.ts';
+import type { CertificateRecord, Challenge, Issued } from './storage/storage.ts';
 
 /** The current configuration of an AutoCertManager. */
 export interface ManagerConfig {
@@ -67,6 +67,27 @@ function accountOf({ directoryURL, externalAccount }: ManagerSpec): string {
   return `${directoryURL} ${externalAccount?.keyID ?? ''}`;
 }
 
+/** The HTTP or TLS challenge that the proxies answer: that of the open order, or else the probe of the last failure. */
+export function answeredChallenge({ order, failure }: CertificateRecord): Challenge | undefined {
+  const challenge = order?.challenge ?? failure?.probe;
+  return challenge?.type === 'dns-01' ? undefined : challenge;
+}
+
+/**
+ * Whether a successful probe may end the wait now. A probe can be wrong every time, so the attempts that probes cause are
+ * one hour apart, then two, then four. With the regular attempts, that makes at most five in an hour.
+ */
+export function allowsEarlyAttempt({ failure }: CertificateRecord, { settings }: ManagerConfig, now: number): boolean {
+  // A failure with a `Retry-After` has no `settings`.
+  if (failure?.settings !== settings || failure.retryAt <= now) return false;
+  return failure.early === undefined || now > failure.early.at + hour * 2 ** (failure.early.attempts - 1);
+}
+
+export function withEarlyAttempt(failure: Failure, now: number): Failure {
+  const attempts = (failure.early?.attempts ?? 0) + 1;
+  return { ...failure, retryAt: now, early: { attempts, at: now, regularAt: failure.retryAt } };
+}
+
 export interface FailedAttempt {
   readonly message: string;
   /** True if the CA has refused the order. After other errors, the same order is continued. */
@@ -81,7 +102,8 @@ export interface FailedAttempt {
 
 /**
  * The failure to store, with the time of the next attempt. Let's Encrypt allows five failed validations an hour for a
- * name; with this backoff, refused orders are placed at minutes 0, 0, 10, 30 and 70.
+ * name; with this backoff, refused orders are placed at minutes 0, 0, 10, 30 and 70. The failure of an early attempt
+ * does not move these times.
  */
 export function failureAfter(
   record: CertificateRecord,
@@ -90,16 +112,19 @@ export function failureAfter(
   now: number,
 ): Failure {
   const { message, isRefusal, retryAfter, hasAlternative, accountWait } = failed;
-  const { refusals: refused = 0, outages: missed = 0 } = currentFailure(record, config) ?? {};
-  const [refusals, outages] = isRefusal ? [refused + 1, 0] : [refused, missed + 1];
+  const { refusals: refused = 0, outages: missed = 0, early } = currentFailure(record, config) ?? {};
+  const isEarly = early !== undefined && early.regularAt > now;
+  const [refusals, outages] = isRefusal ? [refused + Number(!isEarly), 0] : [refused, missed + 1];
   const afterRefusal = refusals === 1 && hasAlternative ? 0 : Math.min(5 * minute * 2 ** refused, 6 * hour);
-  const wait = isRefusal ? afterRefusal : Math.min(2000 * 2 ** missed, 30 * minute);
+  const backoff = isRefusal ? afterRefusal : Math.min(2000 * 2 ** missed, 30 * minute);
+  const wait = isEarly ? Math.min(early.regularAt - now, isRefusal ? Infinity : backoff) : backoff;
   return {
     message: truncated(message, 1000),
     refusals,
     outages,
     retryAt: now + Math.max(wait, Math.min(retryAfter ?? 0, 7 * day)),
     ...(retryAfter === null ? { settings: config.settings } : { account: accountOf(config.spec) }),
+    ...(early && { early: isEarly ? { ...early, at: now } : early }),
     ...(accountWait !== undefined && { accountRetryAt: now + Math.min(accountWait, 7 * day) }),
   };
 }

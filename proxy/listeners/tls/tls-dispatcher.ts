@@ -11,6 +11,7 @@
 // that check.
 
 import type { Socket } from 'node:net';
+import { acmeProtocol } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { PeerTls } from '#proxy/protocols/exchange/exchange.ts';
@@ -41,8 +42,6 @@ export interface DispatcherOwner extends TlsOwner {
 
 /** Per port and thread. The least recently used acceptor is dropped, and created again when it is needed. */
 const maxAcceptors = 256;
-/** RFC 8737 6.2. */
-const acmeProtocol = 'acme-tls/1';
 
 export class TlsDispatcher {
   private readonly owner: DispatcherOwner;

@@ -2,6 +2,7 @@
 // even under overload. Other challenges may go to a solver, which is an Ingress such as that of cert-manager, and are not
 // redirected to HTTPS.
 
+import { acmePrefix } from '#proxy/common/contract/units/challenge-unit.ts';
 import { isAmbiguous } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
@@ -12,8 +13,6 @@ import { hostOf } from '#proxy/router/hosts/host.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 import { emptyResponse } from './own-response.ts';
-
-export const acmePrefix = '/.well-known/acme-challenge/';
 
 /** RFC 8555 8.3. Only Ingresses answer challenges. `path` may be raw or decoded, with or without a query. */
 export function isAcmeChallenge(path: string): boolean {

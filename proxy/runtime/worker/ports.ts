@@ -219,7 +219,7 @@ export class Ports {
     const { challenges } = this.scope;
     const hosts = this.scope.hosts(port.name);
     return {
-      any: () => hosts.withTls > 0 || port.content?.streams !== undefined || !challenges.isEmpty,
+      any: () => hosts.withTls > 0 || port.content?.streams !== undefined || challenges.hasTlsChallenge,
       of: (host) => hosts.choose(host)?.content.tls,
       patternOf: (host) => hosts.patternOf(host),
       streamOf: (host) => (port.content === null ? null : (this.scope.streamOf(port.name, port.content, host) ?? null)),

@@ -5,6 +5,7 @@
 //
 // Every path is preceded by a copy for probes, which replaces `K-Network-Hash: override` with the hash of the object.
 
+import { acmePrefix } from '#proxy/common/contract/units/challenge-unit.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
@@ -91,7 +92,6 @@ function portFindings(read: Reader, { origin }: Source, { index, isPublic }: Kna
 }
 
 const hashHeader = 'K-Network-Hash';
-const acmePrefix = '/.well-known/acme-challenge/';
 
 /** Collects the rule units of one object, and the listeners that each of them is for. */
 class RouteTable {

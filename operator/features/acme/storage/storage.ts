@@ -31,6 +31,7 @@ const challenge = z.object({
   token: z.string(),
   keyAuthorization: z.string(),
 });
+export type Challenge = z.infer<typeof challenge>;
 
 /** Times are milliseconds since 1970. */
 export const certificateRecord = z.object({
@@ -77,6 +78,10 @@ export const certificateRecord = z.object({
       account: z.string().optional(),
       /** Until then, the account places no order for any name. */
       accountRetryAt: z.number().optional(),
+      /** A challenge of our own, which the proxies answer during the wait (probes.ts). */
+      probe: challenge.optional(),
+      /** The attempts that probes have caused: their number, the time of the last one, and the `retryAt` that it preceded. */
+      early: z.object({ attempts: z.number(), at: z.number(), regularAt: z.number() }).optional(),
     })
     .optional(),
 });

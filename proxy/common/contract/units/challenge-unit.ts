@@ -3,6 +3,11 @@
 
 import { z } from 'zod';
 
+/** The path of HTTP-01 challenges, up to the token. */
+export const acmePrefix = '/.well-known/acme-challenge/';
+/** The ALPN protocol of TLS-ALPN-01 challenges. */
+export const acmeProtocol = 'acme-tls/1';
+
 export const challengeContent = z.strictObject({
   audience: z.string(),
   type: z.enum(['http-01', 'tls-alpn-01']),
