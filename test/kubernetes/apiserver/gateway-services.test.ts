@@ -82,6 +82,9 @@ describe('the Service of a Gateway', { timeout: 60_000 }, () => {
     expect((await serviceOf('web'))?.metadata['labels']).not.toHaveProperty(['example.com/team']);
     await patch('web', { spec: { selector: { app: 'other' } } });
     await becomes('web', { spec: { selector: { app: 'edge' } } });
+    // As after a restore.
+    await patch('web', { metadata: { ownerReferences: null } });
+    await becomes('web', { metadata: { ownerReferences: [{ uid: owner.metadata['uid'] }] } });
   });
 
   it('loses its load balancer when the Gateway asks for the routability Cluster', async () => {

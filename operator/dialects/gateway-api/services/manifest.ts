@@ -36,6 +36,8 @@ export interface PresentService {
   readonly uid: string;
   readonly version: string;
   readonly terminating: boolean;
+  /** False after a restore, which drops the owners. The load balancer would then outlive the release. */
+  readonly hasOwner: boolean;
   readonly hash: string;
   readonly type: string;
   readonly selector: Texts;
@@ -127,6 +129,7 @@ export function hasDrifted({ spec }: Manifest, present: PresentService): boolean
   const isMapped = ({ port, targetPort }: MappedPort): boolean =>
     present.ports.some((each) => each.port === port && each.targetPort === targetPort);
   return (
+    !present.hasOwner ||
     spec.type !== present.type ||
     canonicalJson(spec.selector) !== canonicalJson(present.selector) ||
     !spec.ports.every(isMapped)
@@ -144,6 +147,7 @@ export function readService(object: ApiObject): PresentService {
     uid: metadata.uid ?? '',
     version: object.metadata.resourceVersion,
     terminating: metadata.deletionTimestamp !== undefined,
+    hasOwner: (metadata.ownerReferences ?? []).some(({ kind }) => kind === 'Service'),
     hash: metadata.annotations?.[hashAnnotation] ?? '',
     type: spec.type ?? '',
     selector: spec.selector ?? {},
