@@ -15,7 +15,7 @@ import { knativeClassOf } from './resource.ts';
 import { aboutReferences, conditionReasons, conditionTypes } from '#operator/control/status/conditions.ts';
 import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/control/status/writing/kind-writer.ts';
-import { aboutProxies } from '#operator/control/status/writing/status-body.ts';
+import { aboutProxies } from '#operator/control/status/writing/shared-conditions.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 
 interface Verdict {

@@ -22,7 +22,8 @@ import type { ObjectStatus } from '../object-status.ts';
 import type { StatusTable } from '../status.ts';
 import { type StatusWrite, later, type KindWriter, pendingMs } from './kind-writer.ts';
 import { unobservedGeneration, withKstatus } from './kstatus.ts';
-import { aboutProxies, conditionsBody, hasOneClass, presentConditions, sameCondition } from './status-body.ts';
+import { aboutProxies, isNeededByRoute } from './shared-conditions.ts';
+import { conditionsBody, hasOneClass, presentConditions, sameCondition } from './status-body.ts';
 import { type Attempt, nothing } from '#operator/kubernetes/writes/write-queue.ts';
 
 export interface AttemptOptions {
@@ -170,7 +171,16 @@ export class StatusAttempts {
         : this.withdraw(looked);
     const conditions = withKstatus(status.conditions, kind);
     const hasGeneration = 'observedGeneration' in present.status || !this.withoutGeneration.has(object.kind);
-    const about = { kind, className, present: present.status, now: wallClock(), summed: this.summed, hasGeneration };
+    const isNeeded = (): boolean => isNeededByRoute(looked.key, this.options.statuses.all, kinds);
+    const about = {
+      kind,
+      className,
+      isNeeded,
+      present: present.status,
+      now: wallClock(),
+      summed: this.summed,
+      hasGeneration,
+    };
     const { fields } = status;
     if (fields === null) return nothing;
     const body = conditionsBody(conditions, { ...about, fields });

@@ -5,15 +5,14 @@
 //   FunctionSpec                      status: {conditions: […], url, …}
 //   Pipeline, Filter, GlobalFilter    status: {classes: [{className, conditions: […]}], conditions: […]}
 //
-// `conditions` beside `classes` are for `kubectl wait` and the like. Whose they are is decided without knowing which other
-// releases still exist: every operator whose proxies have judged the object corrects them until they agree with its own.
-// An operator whose proxies have not does so only while no other class has judged the object as it is now.
+// `conditions` beside `classes` are for `kubectl wait` and the like. shared-conditions.ts decides whose they are.
 
 import { type Mapping, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
-import { type Condition, conditionReasons, conditionTypes, shortened } from '../conditions.ts';
+import { type Condition, conditionTypes, shortened } from '../conditions.ts';
 import { kstatusTypes } from './kstatus.ts';
+import { agree, writesSharedConditions } from './shared-conditions.ts';
 import { mergedAncestors } from '../policy-ancestors.ts';
 
 /** A condition as sent to the API server. */
@@ -37,12 +36,14 @@ interface About {
   readonly hasGeneration?: boolean;
   /** The rest of `status`, for kinds that have more than conditions. */
   readonly fields?: Mapping | undefined;
+  /** Whether a route of this gateway needs the object. Only called for an object that this gateway refuses. */
+  readonly isNeeded?: () => boolean;
 }
 
 /** The `status` to apply, or null if it is up to date. */
 export function conditionsBody(
   conditions: readonly Condition[],
-  { kind, className, present, now, summed = true, hasGeneration = true, fields }: About,
+  { kind, className, present, now, summed = true, hasGeneration = true, fields, isNeeded = () => true }: About,
 ): Mapping | null {
   const before = presentConditions(kind, className, present);
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
@@ -61,10 +62,11 @@ export function conditionsBody(
     const isThere = same && (fields === undefined || sameValue({ ...rest, ...observed }, { ...fields, ...observed }));
     return isThere ? null : { ...fields, ...observed, conditions: written };
   }
-  const others = mappingsIn(present['classes']).filter((each) => each['className'] !== className);
-  const decides =
-    hasVerdict(written, generation) || !others.some((each) => hasVerdict(readConditions(each), generation));
+  const others = mappingsIn(present['classes'])
+    .filter((each) => each['className'] !== className)
+    .map(readConditions);
   const current = readConditions(present);
+  const decides = writesSharedConditions({ own: written, hasChanged: !same, others, current, generation, isNeeded });
   const summary = others.length === 0 ? written : [...written, ...overruled(current, written)];
   const stored = mappingsIn(present['ancestors']);
   const ancestors = fields && mergedAncestors(mappingsIn(fields['ancestors']), stored, { generation, time });
@@ -87,27 +89,6 @@ function overruled(current: readonly Condition[], written: readonly WrittenCondi
 /** Whether objects of the kind name the class that serves them. */
 export function hasOneClass(kind: ResourceKind | undefined): boolean {
   return kind?.status === 'conditions';
-}
-
-/** Reasons that do not describe the object itself, only that no proxy runs it (yet). */
-export const aboutProxies: ReadonlySet<Condition['reason']> = new Set([
-  conditionReasons.pending,
-  conditionReasons.noProxy,
-  conditionReasons.unused,
-]);
-
-function hasVerdict(conditions: readonly Condition[], generation: number): boolean {
-  const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
-  return programmed?.observedGeneration === generation && !aboutProxies.has(programmed.reason);
-}
-
-/** The wording may differ, because two operators that agree must not overwrite each other. */
-function agree(current: readonly Condition[], wanted: readonly Condition[]): boolean {
-  return wanted.every(({ type, status, observedGeneration }) =>
-    current.some(
-      (each) => each.type === type && each.status === status && each.observedGeneration === observedGeneration,
-    ),
-  );
 }
 
 function sameConditions(before: readonly Condition[], wanted: readonly Condition[]): boolean {

@@ -23,7 +23,7 @@ import { withFindings } from './findings.ts';
 import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import type { PublishedAddress } from '#operator/control/status/writing/addresses.ts';
 import type { BundleWatch } from './bundle-watch.ts';
-import { aboutProxies } from '#operator/control/status/writing/status-body.ts';
+import { aboutProxies } from '#operator/control/status/writing/shared-conditions.ts';
 
 /** The addresses of Gateways that have a Service of their own, by object key. */
 export interface GatewayAddresses {
