@@ -88,7 +88,9 @@ export function rowsOfCluster(input: Input, { statuses }: CheckResult): ObjectRo
     const findings = checked.diagnostics.map(withoutFacts);
     const notOurs = why.get(key) ?? null;
     if (kind === 'Ingress') {
-      const about = isOurs(notOurs, findings) ? checked.conditions.filter(({ type }) => type !== 'Programmed') : [];
+      const about = isOurs(notOurs, findings)
+        ? checked.conditions.filter(({ type }) => type !== 'Programmed')
+        : checked.conditions.filter(({ reason }) => reason === 'IngressClassNotFound');
       const conditions = about.map((condition) => ({ ...condition, observedGeneration: generation }));
       const addresses = addressesOf(observed);
       return [{ kind, namespace, name, conditions, addresses, findings, outdated: false, notOurs }];

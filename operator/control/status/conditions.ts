@@ -157,7 +157,7 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
     reason: why,
     message,
   });
-  const unserved = input.diagnostics.find(({ code }) => aboutServing.has(code) || code === 'InternalError');
+  const unserved = input.diagnostics.find(preventsServing);
   if (unserved !== undefined) return no(conditionReasons.of(unserved.code), formatFindings([unserved]));
   const waiting = input.diagnostics.filter(({ code }) => code === 'HostPending');
   if (waiting.length > 0)
@@ -203,6 +203,12 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
   return fleet.every(({ quarantined }) => quarantined)
     ? no(conditionReasons.noProxy, 'No proxy has acknowledged the last change within 10 s.')
     : no(conditionReasons.unused, 'Not in use: no route refers to this object.');
+}
+
+/** A missing IngressClass only counts if it is this gateway's own, because another gateway may need no class object. */
+function preventsServing({ code, facts }: Diagnostic): boolean {
+  if (code === 'IngressClassNotFound') return facts?.controllerName !== undefined;
+  return aboutServing.has(code) || code === 'InternalError';
 }
 
 function sizeOf(groups: readonly SessionGroup[]): number {

@@ -12,6 +12,7 @@ export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingr
   const classes = new Map(objects.filter(({ kind }) => kind === 'IngressClass').map((one) => [one.name, one]));
   const standard = defaultOf([...classes.values()]);
   const right = `set \`ingressClassName: ${ingress.className}\` to have it served here`;
+  const recreate = `to have it served here, the class needs \`controller: ${ingress.controller}\``;
   const ofAnother = ({ name, spec }: RawObject): string | null => {
     const { controller } = spec;
     return controller === ingress.controller
@@ -33,7 +34,8 @@ export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingr
             : null
           : ofAnother(ingressClass);
       const both = legacy === undefined ? '' : ` and takes precedence over the annotation ${legacyClassAnnotation}`;
-      return reason === null ? null : `${reason}${both}; ${right}`;
+      const remedy = named === ingress.className ? recreate : right;
+      return reason === null ? null : `${reason}${both}; ${remedy}`;
     }
     if (legacy !== undefined) {
       if (legacy === ingress.className) return null;

@@ -440,7 +440,7 @@ export interface Facts {
   readonly isMissing?: boolean;
   /** The name or number of the port that the related Service lacks. */
   readonly missingPort?: string;
-  /** For a missing GatewayClass that the chart would create, its controller. */
+  /** For a missing GatewayClass or IngressClass that the chart would create, its controller. */
   readonly controllerName?: string;
   /** The finding that this one quotes. The other facts are those of the cause. */
   readonly cause?: Diagnostic;

@@ -208,6 +208,18 @@ describe('status', () => {
     expect(alone.code).toBe(0);
   });
 
+  it.each([
+    { className: 'pruned', code: 1, advice: /IngressClass pruned does not exist.*`helm upgrade / },
+    { className: 'foreign', code: 0, advice: /ingressClassName: pruned/ },
+  ])('exits with $code if the class $className is missing', async ({ className, code, advice }) => {
+    using namespace = await TestNamespace.create();
+    await applyIngress(namespace, { className });
+    await using _operator = await deployOperator(namespace, 'one', ['--class-name=pruned']);
+    const result = await easegress(['status', '-n', namespace.name, '--release', `${namespace.name}/one`]);
+    expect(result).toMatchObject({ code, out: expect.stringMatching(advice) });
+    expect(result.out).not.toContain(`ingressClassName: ${className}`);
+  });
+
   it('exits with 2 for a namespace that does not exist, and reports what its operator does not read', async () => {
     const gone = await easegress(['status', '-n', 'nope']);
     expect(gone).toMatchObject({ code: 2, out: '' });

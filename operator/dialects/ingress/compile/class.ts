@@ -1,7 +1,7 @@
 // Selects the Ingresses to serve: by the class in the field, else in the deprecated annotation, else by the default class.
 // Ingresses of other controllers get no findings.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { IngressSpec } from '../resources/ingress.ts';
@@ -12,6 +12,7 @@ import { memberOrigin } from './member-id.ts';
 import { ingressOptions } from './options.ts';
 import { find, objects, type Parsed } from '#operator/compile/engine/inputs.ts';
 import type { TargetState } from '#operator/compile/targets.ts';
+import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
 import { notFound } from '#operator/compile/tenancy/references.ts';
 import { isNginxClass } from '../nginx/annotations/options.ts';
 
@@ -95,6 +96,10 @@ function byName(read: Reader, name: string, at: { readonly origin: Origin; reado
       if (options.classByName && name === options.className) return ours;
       // Without permission to read IngressClasses, a missing one cannot be detected.
       if (options.classByName && !options.classless) return notOurs;
+      if (name === options.className) {
+        const finding = diagnostic('IngressClassNotFound', at.origin, at.path, ownClassMissing(read));
+        return { served: false, diagnostics: [finding] };
+      }
       const remedy = name === 'nginx' ? 'use `--nginx-class` (`nginxClass.enabled` in the chart), or set' : 'set';
       const message = `IngressClass ${JSON.stringify(name.slice(0, 80))} does not exist; to have this gateway serve the Ingress, ${remedy} \`ingressClassName: ${options.className}\``;
       return { served: false, diagnostics: [diagnostic('IngressClassNotFound', at.origin, at.path, message)] };
@@ -102,6 +107,16 @@ function byName(read: Reader, name: string, at: { readonly origin: Origin; reado
     default:
       return state satisfies never;
   }
+}
+
+/** Helm must create the class itself, because the chart refuses an existing class that lacks Helm's annotations. */
+function ownClassMissing(read: Reader): Statement {
+  const { className, controller } = read.get(ingressOptions, '');
+  const command = `helm upgrade RELEASE CHART --namespace ${read.get(operatorNamespace, '') || 'NAMESPACE'} --reuse-values`;
+  return {
+    message: `this gateway's IngressClass ${className} does not exist, so the Ingress is not served; restore the class with \`${command}\`, or without Helm create it with \`controller: ${controller}\``,
+    facts: { controllerName: controller },
+  };
 }
 
 type ClassState = 'ours' | 'other' | 'parameters' | 'missing';

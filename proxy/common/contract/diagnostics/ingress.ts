@@ -7,7 +7,7 @@ export const ingressDiagnostics = {
     cause:
       'The Ingress names an IngressClass that does not exist. Only gateways that do not read IngressClasses can serve it, such as a release with `watchNamespaces`.',
     remedy:
-      'To have it served here, use the class that the message names. For another controller, create its IngressClass.',
+      'If the class of this gateway was deleted, restore it with `helm upgrade`. Otherwise use the class that the message names. For another controller, create its IngressClass.',
   },
   IngressClassConflict: {
     severity: 'warning',
