@@ -31,6 +31,7 @@ import { startControl, type Control, type ControlOptions } from '#operator/contr
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
 import { watchDefaultCertificate } from './startup/default-certificate-watch.ts';
 import type { OperatorDeps } from '#operator/startup/deps.ts';
+import { warnOfFormerReleases } from './startup/former-releases.ts';
 import { prepareAdminApi } from './startup/open-admin-api.ts';
 import { openAdmission } from './startup/open-admission.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
@@ -164,8 +165,9 @@ function openStatusWriting(
   return { writing, cluster: { client, source, addresses: writing.addresses } };
 }
 
-/** Metrics, debug pages and the expiry check of the default certificate. */
-function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: OpenedFleet, deps: OpenFleetDeps): void {
+/** Metrics, debug pages, and the checks for an expiring default certificate and for the state of former releases. */
+function openMonitoring(settings: OperatorSettings, fleet: OpenedFleet, deps: OpenFleetDeps): void {
+  const { defaultCertificate, podNamespace } = settings;
   const { client, cluster, control, admin, metrics, log, run } = deps;
   if (client !== null && cluster !== null) registerWatchMetrics(metrics, cluster, client);
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
@@ -175,6 +177,7 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: OpenedF
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
   const certificateDeps = { store: control.store, metrics, clock: systemClock, wallClock, log };
   if (defaultCertificate !== '') run.use(watchDefaultCertificate(defaultCertificate, certificateDeps));
+  if (client !== null && podNamespace !== '') void warnOfFormerReleases(settings, client, log);
   registerPages(admin, control, fleet.sharing);
   registerUnitsPage(admin, control);
   admin.debug('trouble', () => ({ trouble: staleLine(cluster, Date.now()) }));

@@ -117,6 +117,12 @@ export class LedgerService implements AsyncDisposable {
   /** Returns false if another replica has written a page, or if this one may no longer be the leader. */
   private async save(ledger: Ledger): Promise<boolean> {
     ledger.makeRoom();
+    // A deleted page would otherwise stay missing until one of its totals changes, and a restart would reset its quotas.
+    await Promise.all(
+      ledger.savedPages().map(async (index) => {
+        if ((await this.pages[index]?.isMissing()) === true) ledger.markUnsaved(index);
+      }),
+    );
     const snapshot = ledger.snapshot();
     for (const [index, text] of snapshot?.texts ?? [])
       if (!this.deps.leadership.mayWrite() || (await this.pages[index]?.write(text)) !== true) return false;

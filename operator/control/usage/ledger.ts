@@ -210,6 +210,18 @@ export class Ledger {
     for (const [id] of [...largest, ...unused]) this.evict(id);
   }
 
+  /** The pages with totals that the next snapshot would leave out. */
+  savedPages(): number[] {
+    return this.pages.flatMap((page, index) =>
+      page.budgets.size > 0 && page.changes === page.savedChanges ? [index] : [],
+    );
+  }
+
+  markUnsaved(index: number): void {
+    const page = this.pages[index];
+    if (page !== undefined) page.changes++;
+  }
+
   /** The pages to store, in this order. Null if everything is saved. Call `saved` once all are stored. */
   snapshot(): {
     readonly texts: readonly (readonly [page: number, text: string])[];

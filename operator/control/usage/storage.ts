@@ -1,9 +1,10 @@
 // Where the leader keeps a page of totals: a ConfigMap in its namespace, a file in the state folder, or nowhere.
 
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backupLabels, withBackupLabel } from '#operator/kubernetes/backup-label.ts';
-import { type ApiClient, ApiError, type ApiRequest } from '#operator/kubernetes/client/client.ts';
+import { type ApiClient, ApiError, type ApiRequest, metadataType } from '#operator/kubernetes/client/client.ts';
 import { readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -16,6 +17,7 @@ export interface Storage {
   read(): Promise<string>;
   /** False if someone else has written since our last read or write. */
   write(text: string): Promise<boolean>;
+  isMissing(): Promise<boolean>;
 }
 
 export interface StoragePlace {
@@ -30,8 +32,17 @@ export function storageOf(
   const fileName = `${name}.json`;
   if (cluster !== null && podNamespace !== '')
     return configMap(cluster.client, podNamespace, `${release}-${name}`, fileName);
-  if (stateDir === '') return { name: 'memory', read: () => Promise.resolve(''), write: () => Promise.resolve(true) };
-  const file = join(stateDir, fileName);
+  return stateDir === '' ? memory : stateFile(join(stateDir, fileName));
+}
+
+const memory: Storage = {
+  name: 'memory',
+  read: () => Promise.resolve(''),
+  write: () => Promise.resolve(true),
+  isMissing: () => Promise.resolve(false),
+};
+
+function stateFile(file: string): Storage {
   return {
     name: file,
     read: () =>
@@ -40,21 +51,21 @@ export function storageOf(
       await replaceFile(file, text);
       return true;
     },
+    isMissing: () => Promise.resolve(!existsSync(file)),
   };
 }
 
 /** The ConfigMap is not watched, because a write must conflict if it has changed since the totals were loaded. */
 function configMap(client: ApiClient, namespace: string, name: string, fileName: string): Storage {
   const all = `/api/v1/namespaces/${encodeURIComponent(namespace)}/configmaps`;
+  const own = { path: `${all}/${encodeURIComponent(name)}`, silenceMs: 5000 };
   const fresh = {
     metadata: { name, labels: { 'app.kubernetes.io/managed-by': 'easegress-operator', ...backupLabels } },
   };
   let stored: Mapping = fresh;
   const send = async (request: Partial<ApiRequest>): Promise<number> => {
     try {
-      stored = mappingOf(
-        await client.request({ path: `${all}/${encodeURIComponent(name)}`, silenceMs: 5000, ...request }),
-      );
+      stored = mappingOf(await client.request({ ...own, ...request }));
       return 200;
     } catch (error) {
       if (!(error instanceof ApiError) || ![404, 409].includes(error.status)) throw error;
@@ -75,5 +86,11 @@ function configMap(client: ApiClient, namespace: string, name: string, fileName:
       // Create the ConfigMap if it is new or was deleted. This fails if it exists.
       return (await send({ method: 'POST', path: all, body: { ...fresh, data } })) === 200;
     },
+    // Any other error is left to the next write, which reports it.
+    isMissing: () =>
+      client.request({ ...own, accept: metadataType }).then(
+        () => false,
+        (error: unknown) => error instanceof ApiError && error.status === 404,
+      ),
   };
 }

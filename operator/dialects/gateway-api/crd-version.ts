@@ -6,7 +6,7 @@ import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Store } from '#operator/control/store.ts';
 import type { StartContext } from '#operator/extension.ts';
-import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { ApiError, type ApiClient, metadataType } from '#operator/kubernetes/client/client.ts';
 import { noMetadata } from '#operator/resources/object.ts';
 import { crdVersionKind } from './compile/options.ts';
 import { gatewayGroup } from './resources/shared.ts';
@@ -31,7 +31,7 @@ export async function readCrdAnnotations(
 ): Promise<Mapping> {
   const crd = await client.request({
     path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
-    accept: 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',
+    accept: metadataType,
     signal,
   });
   return mappingOf(mappingOf(mappingOf(crd)['metadata'])['annotations']);

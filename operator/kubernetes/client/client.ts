@@ -38,6 +38,10 @@ export interface ApiRequest {
   readonly token?: string;
 }
 
+/** Values of `accept` that ask for the metadata alone, of an object and of a list. */
+export const metadataType = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1';
+export const metadataListType = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
+
 export class ApiError extends Error {
   readonly status: number;
   /** `Expired`, `NotFound`, `Forbidden` …; `` if the server gave no reason. */

@@ -14,7 +14,7 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain, containBug, containEach } from '#proxy/common/process/contain.ts';
 import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { askedDelayMs, backOffMs, pauseUntilBack } from '../back-off.ts';
-import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
+import { AnswerError, ApiError, type ApiClient, metadataListType, metadataType } from '../client/client.ts';
 import { FailingTime, steadyMs, type WatchFailure } from './failing-time.ts';
 import { firstServed } from './first-served.ts';
 import { QuietError, WatchIdleTimeout } from './watch-idle-timeout.ts';
@@ -103,9 +103,6 @@ const failuresBeforeReport: Readonly<Record<Trouble['kind'], number>> = {
   failed: 2,
   unreachable: 4,
 };
-
-const metadataType = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1';
-const metadataListType = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 export class ListWatch<T> implements Disposable {
   readonly counts: ListWatchCounts = {
