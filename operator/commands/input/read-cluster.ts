@@ -3,7 +3,7 @@
 // would be wrong. A forbidden Secret or ConfigMap is only reported.
 
 import { SettingsError } from '#proxy/common/process/flags.ts';
-import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { ApiError, createApiClient, type ApiClient, isNotFound } from '#operator/kubernetes/client/client.ts';
 import { objectPath } from '#operator/kubernetes/client/collection.ts';
 import { listObjects } from '#operator/kubernetes/watch/list-objects.ts';
 import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
@@ -15,6 +15,7 @@ import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { referencesOf } from '#operator/resources/references.ts';
+import { ingressClassKind } from '#operator/dialects/ingress/resources/class.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import type { Terminal } from '../terminal.ts';
 import { backendPolicyKind, policyTargetsOf } from '#operator/resources/backend-policy.ts';
@@ -129,6 +130,11 @@ export async function checkableRequirements(
     ({ name }) =>
       keys.has(`GlobalFilter/${namespace}/${name}`) || stored?.every(({ metadata }) => metadata.name !== name),
   );
+}
+
+/** False if the user may not read IngressClasses. */
+export function lacksIngressClass(client: ApiClient, name: string): Promise<boolean> {
+  return client.request({ path: objectPath(ingressClassKind, '', name) }).then(() => false, isNotFound);
 }
 
 /** Empty if the user may not list namespaces. */

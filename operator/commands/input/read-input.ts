@@ -21,6 +21,7 @@ import type { PlacedFinding } from './placed-finding.ts';
 import { lines } from '../print.ts';
 import {
   checkableRequirements,
+  lacksIngressClass,
   type ClusterReading,
   openClient,
   readCluster,
@@ -124,6 +125,9 @@ async function readClusterOrExplain(
     const requiredFilters = await checkableRequirements(client, compiler.ingress.requiredFilters, seen);
     compiler = { ...compiler, ingress: { ...compiler.ingress, requiredFilters } };
   }
+  const { ingress } = compiler;
+  if (isClusterWide && ingress?.classByName === true && (await lacksIngressClass(client, ingress.className)))
+    compiler = { ...compiler, ingress: { ...ingress, isClassMissing: true } };
   if (compiler.tenancy !== 'strict') return { ...reading, ...adopted, compiler };
   const hostRecord = await readShards(client, place).catch((error: unknown) => {
     printNote(`the record of host holders cannot be read, so the oldest claim counts: ${troubleOf(error).message}`);

@@ -4,7 +4,13 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backupLabels, withBackupLabel } from '#operator/kubernetes/backup-label.ts';
-import { type ApiClient, ApiError, type ApiRequest, metadataType } from '#operator/kubernetes/client/client.ts';
+import {
+  type ApiClient,
+  ApiError,
+  type ApiRequest,
+  isNotFound,
+  metadataType,
+} from '#operator/kubernetes/client/client.ts';
 import { readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -87,10 +93,6 @@ function configMap(client: ApiClient, namespace: string, name: string, fileName:
       return (await send({ method: 'POST', path: all, body: { ...fresh, data } })) === 200;
     },
     // Any other error is left to the next write, which reports it.
-    isMissing: () =>
-      client.request({ ...own, accept: metadataType }).then(
-        () => false,
-        (error: unknown) => error instanceof ApiError && error.status === 404,
-      ),
+    isMissing: () => client.request({ ...own, accept: metadataType }).then(() => false, isNotFound),
   };
 }

@@ -214,7 +214,7 @@ describe('status', () => {
   ])('exits with $code if the class $className is missing', async ({ className, code, advice }) => {
     using namespace = await TestNamespace.create();
     await applyIngress(namespace, { className });
-    await using _operator = await deployOperator(namespace, 'one', ['--class-name=pruned']);
+    await using _operator = await deployOperator(namespace, 'one', ['--ingress-class=pruned']);
     const result = await easegress(['status', '-n', namespace.name, '--release', `${namespace.name}/one`]);
     expect(result).toMatchObject({ code, out: expect.stringMatching(advice) });
     expect(result.out).not.toContain(`ingressClassName: ${className}`);

@@ -1,7 +1,7 @@
 // The requests that create, change and delete the Service of a Gateway. Server-side apply keeps what others add, such as
 // node ports and the annotations of a cloud's controller.
 
-import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { ApiError, isNotFound, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import { readApiObject, readPage, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { gatewayServiceName } from '../resources/placement.ts';
 import { gatewayGroup } from '../resources/shared.ts';
@@ -112,10 +112,6 @@ async function get(client: ApiClient, path: string): Promise<ApiObject | null> {
     if (isNotFound(error)) return null;
     throw error;
   }
-}
-
-function isNotFound(error: unknown): boolean {
-  return error instanceof ApiError && error.status === 404;
 }
 
 function specText({ spec }: ApiObject, field: string): string {

@@ -93,13 +93,13 @@ function byName(read: Reader, name: string, at: { readonly origin: Origin; reado
       return { served: false, diagnostics: [diagnostic('ParametersNotSupported', at.origin, at.path, message)] };
     }
     case 'missing': {
-      if (options.classByName && name === options.className) return ours;
-      // Without permission to read IngressClasses, a missing one cannot be detected.
-      if (options.classByName && !options.classless) return notOurs;
       if (name === options.className) {
+        if (options.classByName && options.isClassMissing !== true) return ours;
         const finding = diagnostic('IngressClassNotFound', at.origin, at.path, ownClassMissing(read));
         return { served: false, diagnostics: [finding] };
       }
+      // Without permission to read IngressClasses, a missing one cannot be detected.
+      if (options.classByName && !options.classless) return notOurs;
       const remedy = name === 'nginx' ? 'use `--nginx-class` (`nginxClass.enabled` in the chart), or set' : 'set';
       const message = `IngressClass ${JSON.stringify(name.slice(0, 80))} does not exist; to have this gateway serve the Ingress, ${remedy} \`ingressClassName: ${options.className}\``;
       return { served: false, diagnostics: [diagnostic('IngressClassNotFound', at.origin, at.path, message)] };

@@ -23,6 +23,8 @@ export interface IngressOptions {
   /** Value of the deprecated annotation. With `classByName`, also a class that needs no IngressClass object. */
   readonly className: string;
   readonly classByName: boolean;
+  /** A command that only reads some namespaces has found that the operator lacks the IngressClass `className`. */
+  readonly isClassMissing?: true;
   /** Serve Ingresses without a class if there is no default IngressClass. */
   readonly classless: boolean;
   /** Allow Services of type ExternalName as backends. */
