@@ -78,7 +78,7 @@ export class Pod implements Disposable {
       this.tokens--;
     }
     if (processes !== undefined) {
-      this.queueEndsAt = Math.max(this.queueEndsAt, isStalled ? this.scenario.duration : now) + 1 / processes;
+      this.queueEndsAt = Math.max(this.queueEndsAt, now, isStalled ? this.scenario.duration : now) + 1 / processes;
     }
     setTimeout(respond, 1000 * (processes === undefined ? responseTime : this.queueEndsAt - now), 200).unref();
   }

@@ -1,10 +1,11 @@
 // Plays several incidents at the same time behind all gateways, at a fixed rate of requests.
 
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { until } from '#test/support/until.ts';
 import { startPinned } from '../processes.ts';
 import { type Clients, grpcClients, httpClients } from './clients.ts';
@@ -110,5 +111,6 @@ function updatePods(lanes: readonly Lane[], elapsed: number): void {
       pod.enter(state);
     }
   }
-  if (changes.length > 0) execFileSync('nft', [changes.join('; ')]);
+  // The load must not wait for the command. If the command fails, the unhandled rejection ends the program.
+  if (changes.length > 0) void promisify(execFile)('nft', [changes.join('; ')]);
 }
