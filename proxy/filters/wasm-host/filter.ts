@@ -31,13 +31,13 @@ import { maxModuleBytes } from './abi.ts';
 import { pauseReason } from './failures.ts';
 import type { Run } from './host-functions.ts';
 import { type LoadedModule, loadedModule, loadModule, type ModuleUse } from './load-module.ts';
-import { isStream } from './messages.ts';
 import { Program } from './program.ts';
 import { Plugin } from './proxy-wasm/plugin.ts';
 import { RunSlots } from './run-slots.ts';
 import { isUrl, moduleResults, sourceOf, wasmHostSchema, type WasmHostSpec } from './schema.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { isLiveStream } from '#proxy/protocols/exchange/event-stream.ts';
 
 type Result = ResultOf<typeof wasmHostSchema>;
 
@@ -273,5 +273,5 @@ function withDecodedResponse(run: Run, execute: () => number): number {
 function isBuffered(message: PipelineRequest | PipelineResponse | null): boolean {
   if (message === null || message.body === null || message.body.length > maxWholeBody) return false;
   if ('status' in message && message.status === 101) return false;
-  return !isStream(message);
+  return !isLiveStream(message.headers);
 }

@@ -122,11 +122,6 @@ function trimmed(text: string): string {
   return text.slice(start, end);
 }
 
-/** Server-sent events and gRPC, whose head must not wait for the body. */
-export function isStream({ headers }: Message): boolean {
-  return /^\s*(?:text\/event-stream|application\/grpc)/i.test(headers.get('content-type') ?? '');
-}
-
 export function setStatus(response: ResponseHead, status: number): void {
   if (status === response.status) return;
   if (!(status >= 200 && status <= 599)) throw new Error(`it set the status ${status}, which is not from 200 to 599`);

@@ -7,6 +7,7 @@ import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipel
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import { mayBeEndless } from '#proxy/protocols/exchange/event-stream.ts';
 
 export interface BodyWait {
   readonly ctx: Pick<RequestContext, 'isInBegunWorkflow' | 'onDone'>;
@@ -15,14 +16,11 @@ export interface BodyWait {
   readonly totalMs: number;
 }
 
-/** Bodies of these types may never end. */
-const streamType = /event-stream|\/grpc|ndjson|jsonl\b|json-?lines|json-seq|stream\+json|x-mixed-replace/i;
-
 /** `done` is called once, possibly before this returns. Cancelling the response's body ends the wait with an error. */
 export function awaitBody(response: PipelineResponse, wait: BodyWait, done: (error: ProxyError | null) => void): void {
   const { body, headers, upstream } = response;
   if (body === null || body instanceof BufferBody || body.length > maxWholeBody) return done(null);
-  if (body.length < 0 && streamType.test(headers.get('content-type') ?? '')) return done(null);
+  if (body.length < 0 && mayBeEndless(headers)) return done(null);
   const arriving = new ArrivingBody(body, wait, upstream?.content?.timeout || Infinity);
   response.body = arriving;
   arriving.read(maxWholeBody, (outcome, trailers) => {

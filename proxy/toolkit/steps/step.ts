@@ -74,7 +74,7 @@ export class StepNode implements Step {
     this.template = new RequestTemplate(node.request, node.each, node.if);
     this.assembler = new RequestAssembler(node.request, node.values);
     const { if: condition, ...others } = Object.fromEntries(this.template.trees);
-    this.bodies = new BodyUse(Object.values(others));
+    this.bodies = new BodyUse(Object.values(others), { mayNotRun: node.each !== undefined });
     this.conditionBodies = new BodyUse(condition === undefined ? [] : [condition]);
     this.notices = new StepNotices({ pipeline: parts.call.title, step: this.title }, this.assembler, deps.now);
     this.failures = new RecentStates('step', 60_000, deps.now);

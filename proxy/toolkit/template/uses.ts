@@ -18,6 +18,18 @@ export function fieldsOf({ root, defined }: Tree): FieldUse[] {
   return uses;
 }
 
+/** The fields that every successful run reads: those outside blocks, and outside actions with `and` or `or`. */
+export function unconditionalFieldsOf({ root }: Tree): FieldUse[] {
+  const mayShortCircuit = ({ operands: [first] }: Command): boolean =>
+    first?.kind === 'function' && (first.name === 'and' || first.name === 'or');
+  const uses: FieldUse[] = [];
+  for (const node of root) {
+    if ('pipeline' in node && node.pipeline !== null && !commandsIn(node.pipeline).some(mayShortCircuit))
+      pipeline(node.pipeline, uses, { dot: true, dollar: true });
+  }
+  return uses;
+}
+
 /** The names below `.params` that the template reads without testing for them or giving them a default. */
 export function requiredParams(tree: Tree): string[] {
   const paramsOf = (part: Tree): string[] =>

@@ -14,7 +14,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type BodyAccount, HeldBytes, holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
-import { isStream } from '../messages.ts';
+import { isLiveStream } from '#proxy/protocols/exchange/event-stream.ts';
 import type { WasmHostSpec } from '../schema.ts';
 import type { Callbacks } from './abi.ts';
 import { type HeaderMap, countOf } from './header-maps.ts';
@@ -223,7 +223,7 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
     this.step = 'body';
     this.source = body;
     message.body = this;
-    const waits = this.mayWait && !isStream(message) && (this.isRequest || body.length !== -1);
+    const waits = this.mayWait && !isLiveStream(message.headers) && (this.isRequest || body.length !== -1);
     if (!waits) this.forwardHead();
     if (this.step === 'body') body.start(this);
   }

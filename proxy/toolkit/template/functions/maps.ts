@@ -5,6 +5,7 @@ import { spend } from '../limits.ts';
 import { type Dict, hasMember, isDict, setMember, sortedEntries, typeOf, typedList } from '../values.ts';
 import { func, variadic, type Functions } from './define.ts';
 import { toText } from './text.ts';
+import { Replay } from '../replay.ts';
 
 export const mapFunctions: Functions = {
   dict: variadic([], 'any', (...pairs) => {
@@ -16,12 +17,12 @@ export const mapFunctions: Functions = {
   get: func(['map', 'string'], (map, key) => (hasMember(map, key) ? (map[key] ?? null) : '')),
   set: func(['map', 'string', 'any'], (map, key, value) => {
     if (map === null) throw new Fault('`set` needs a map, found nothing');
-    setMember(map, key, value);
+    change(map, key, value);
     return map;
   }),
   unset: func(['map', 'string'], (map, key) => {
     if (!hasMember(map, key)) return map;
-    setMember(map, key, null);
+    change(map, key, null);
     delete map[key];
     return map;
   }),
@@ -43,6 +44,11 @@ export const mapFunctions: Functions = {
   merge: variadic(['map'], 'map', (target, ...maps) => mergeInto(target, maps, false)),
   mergeOverwrite: variadic(['map'], 'map', (target, ...maps) => mergeInto(target, maps, true)),
 };
+
+function change(map: Dict, key: string, value: unknown): void {
+  Replay.beforeChange(map, key);
+  setMember(map, key, value);
+}
 
 /** Sorted, whereas Go returns them in random order. */
 function entriesOf(map: Dict | null): [string, unknown][] {
@@ -75,7 +81,7 @@ function dig(...args: unknown[]): unknown {
 function mergeInto(target: Dict | null, maps: readonly (Dict | null)[], overwrites: boolean): Dict {
   if (target === null) throw new Fault('the first map to merge is missing');
   const merged = maps.reduce((all: Dict, map) => merge(all, map, overwrites), target);
-  for (const [key, value] of Object.entries(merged)) setMember(target, key, value);
+  for (const [key, value] of Object.entries(merged)) change(target, key, value);
   return target;
 }
 

@@ -4,6 +4,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { Fault } from '../errors.ts';
 import { host, spend, spendText } from '../limits.ts';
 import { func, type Func, type Functions } from './define.ts';
+import { Replay } from '../replay.ts';
 
 const digits = '0123456789';
 const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
@@ -14,7 +15,7 @@ export const randomFunctions: Functions = {
   randAlpha: randomText(letters),
   randNumeric: randomText(digits),
   randAscii: randomText(printable),
-  uuidv4: func([], () => randomUUID()),
+  uuidv4: func([], () => Replay.once('uuid', randomUUID)),
   shuffle: func(['string'], (text) => {
     spend(text.length);
     const characters = Array.from(text);
@@ -32,8 +33,9 @@ function randomText(characters: string): Func {
     if (count < 0) throw new Fault('a random string needs a length of at least 0');
     spendText(count);
     spend(count);
+    const pick = (): number => randomInt(characters.length);
     let text = '';
-    for (let i = 0; i < count; i++) text += characters[randomInt(characters.length)];
+    for (let i = 0; i < count; i++) text += characters[Replay.once(characters, pick)];
     return text;
   });
 }

@@ -1,14 +1,15 @@
-// Reads the bodies that templates use before the templates run. A body that no template uses keeps streaming.
+// Reads the bodies that templates use. A body that every run uses is read first. Any other body is only read once a template
+// gets to it, and otherwise keeps streaming, whatever its type and length.
 
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
-import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
 import { maxWholeBody, wholeRequest, wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
+import { Replay } from '../replay.ts';
 import type { Tree } from '../tree.ts';
-import { fieldsOf } from '../uses.ts';
+import { fieldsOf, type FieldUse, unconditionalFieldsOf } from '../uses.ts';
 import { BodyNeeded, unread } from './template-http.ts';
 
 export type Message = PipelineRequest | PipelineResponse;
@@ -31,21 +32,19 @@ export class BodyUse {
   private readonly mentionsResponse: boolean;
   /** A template uses `.responses`. */
   private readonly mentionsOthers: boolean;
+  private readonly unconditional: readonly BodyPlace[];
 
-  constructor(trees: readonly Tree[]) {
+  /** `mayNotRun` is for the templates of a loop, which may have no items. */
+  constructor(trees: readonly Tree[], { mayNotRun = false } = {}) {
     const fields = trees.flatMap(fieldsOf);
     const uses = (name: string): boolean => fields.some(({ names }) => names.includes(name));
     this.mentionsOthers = uses('responses');
     this.mentionsResponse = this.mentionsOthers || uses('resp');
-    for (const { names, fromRoot } of fields) {
-      if (!names.some((name) => bodyFields.has(name))) continue;
-      const [first = '', second = ''] = fromRoot ? names : [];
-      if (first === 'req') this.requests?.add(defaultNamespace);
-      else if (first === 'resp') this.responses?.add(defaultNamespace);
-      else if (first === 'requests') this.requests?.add(second);
-      else if (first === 'responses') this.responses?.add(second);
-      else if (!withoutMessages.has(first)) this.requests = this.responses = null;
+    for (const [side, namespace] of fields.flatMap(bodyOf)) {
+      if (side === 'any') this.requests = this.responses = null;
+      else this[side]?.add(namespace);
     }
+    this.unconditional = mayNotRun ? [] : trees.flatMap(unconditionalFieldsOf).flatMap(bodyOf);
   }
 
   readsRequest(namespace: string): boolean {
@@ -67,7 +66,7 @@ export class BodyUse {
     const wanted = this.requests?.size === 0 && this.responses?.size === 0 ? [] : this.wantedOf(ctx);
     if (wanted.length === 0) return use(none);
     const token = ctx.defer<R>();
-    readAndUse(ctx, wanted, use);
+    readAndUse(ctx, wanted, wanted.some(({ isLazy }) => isLazy) ? replaying(use) : use);
     return token;
   }
 
@@ -75,15 +74,34 @@ export class BodyUse {
     const wanted: Wanted[] = [];
     for (const [namespace, message] of ctx.requests) {
       if (message.body === null || !this.readsRequest(namespace)) continue;
-      wanted.push({ message, isLazy: false, read: (done) => wholeRequest(message, done) });
+      const isLazy = this.isLazy('requests', namespace, message);
+      wanted.push({ message, isLazy, read: (done) => wholeRequest(message, done) });
     }
     for (const [namespace, message] of ctx.responses) {
       if (message.body === null || this.responses?.has(namespace) === false) continue;
-      const isLazy = message.body.length > maxWholeBody || isEventStream(message.headers) || isGrpc(message.headers);
+      const isLazy = this.isLazy('responses', namespace, message);
       wanted.push({ message, isLazy, read: (done) => wholeResponse(message, done) });
     }
     return wanted;
   }
+
+  private isLazy(side: BodyPlace[0], namespace: string, { body }: Message): boolean {
+    if (body instanceof BufferBody && body.length <= maxWholeBody) return false;
+    return !this.unconditional.some((place) => place[0] === side && place[1] === namespace);
+  }
+}
+
+/** `any` if only a run can tell, because the template reaches the body through a variable. */
+type BodyPlace = readonly [side: 'requests' | 'responses' | 'any', namespace: string];
+
+/** The body that a field reads, if any. */
+function bodyOf({ names, fromRoot }: FieldUse): BodyPlace[] {
+  if (!names.some((name) => bodyFields.has(name))) return [];
+  const [first = '', second = ''] = fromRoot ? names : [];
+  if (first === 'req') return [['requests', defaultNamespace]];
+  if (first === 'resp') return [['responses', defaultNamespace]];
+  if (first === 'requests' || first === 'responses') return [[first, second]];
+  return withoutMessages.has(first) ? [] : [['any', '']];
 }
 
 interface Wanted {
@@ -93,7 +111,12 @@ interface Wanted {
   readonly read: (done: (error: ProxyError | null, data: Buffer) => void) => void;
 }
 
-/** A stream or a large response is only read once a template gets to its body. The template then runs again. */
+function replaying<R extends string>(use: UseBodies<R>): UseBodies<R> {
+  const replay = new Replay();
+  return (bodies) => replay.attempt(() => use(bodies));
+}
+
+/** If a template gets to a lazy body, reads that body and runs the template again. */
 function readAndUse<R extends string>(ctx: RequestContext, wanted: readonly Wanted[], use: UseBodies<R>): void {
   const token = ctx.defer();
   readAll(wanted, (bodies) => {

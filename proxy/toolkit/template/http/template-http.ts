@@ -10,6 +10,7 @@ import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/p
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { mayBeEndless } from '#proxy/protocols/exchange/event-stream.ts';
 import { textOfBytes } from '../bytes.ts';
 import { responseUse } from '../response-use.ts';
 import { Fault, LimitFault } from '../errors.ts';
@@ -242,7 +243,7 @@ function cookiesOf(headers: HeaderList, field: string): CookieObject[] {
   return typedList('[]*http.Cookie', cookies);
 }
 
-/** Placeholder for the body of a response that has not been read. Using it throws BodyNeeded. */
+/** Placeholder for a body that has not been read. Using it throws BodyNeeded. */
 export const unread = Buffer.alloc(0);
 
 export class BodyNeeded extends Error {
@@ -301,8 +302,15 @@ abstract class MessageObject extends GoObject {
     return parser(this.decoded);
   }
 
+  /** A template may test the length before it uses a body, so an unread body without a declared length is measured. */
   get length(): number {
-    return (this.content === unread ? null : this.content)?.length ?? Number(this.headers.get('content-length') ?? -1);
+    const declared = this.headers.get('content-length');
+    const staysUnread = this.content === unread && (declared !== undefined || this.isStream);
+    return (staysUnread ? null : this.body)?.length ?? Number(declared ?? -1);
+  }
+
+  protected get isStream(): boolean {
+    return false;
   }
 }
 
@@ -429,6 +437,10 @@ export class ResponseObject extends MessageObject {
   constructor(response: PipelineResponse, body: Buffer | null) {
     super(response.headers, body);
     this.response = response;
+  }
+
+  protected override get isStream(): boolean {
+    return mayBeEndless(this.headers);
   }
 
   get members(): ReadonlyMap<string, Member> {

@@ -15,6 +15,7 @@ import { MissingValues } from './missing-values.ts';
 import { type Bodies, BodyUse } from './template-bodies.ts';
 import { TemplateData } from './template-data.ts';
 import { ClientFault } from './template-http.ts';
+import { Replay } from '../replay.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
 type UseOutput<R extends string> = (output: Output) => ResultOrToken<R>;
@@ -82,7 +83,7 @@ export class FilterTemplate {
   private hostOf(ctx: RequestContext): Host {
     const { scope, compiled } = this;
     const host = hostOf(ctx, scope, (action) =>
-      (this.missing ??= new MissingValues(compiled.template.tree, scope)).note(ctx, action),
+      Replay.once('missing', () => (this.missing ??= new MissingValues(compiled.template.tree, scope)).note(ctx, action)),
     );
     // Only caches need to know what depends on a response. A route with a cache has `originalRequest`, but the filters
     // of a listener run before the route is known.
@@ -131,9 +132,9 @@ function classify(error: Error): Pick<ProxyError, 'code' | 'status'> {
 export function hostOf(ctx: RequestContext, scope: Pick<FilterScope, 'random'>, onMissing?: Host['onMissing']): Host {
   return {
     now: Date.now,
-    random: () => scope.random(),
+    random: () => Replay.once('random', () => scope.random()),
     log(level, text) {
-      if (level !== 'debug') ctx.addTag(`${level}: ${text}`);
+      if (level !== 'debug') Replay.once('log', () => ctx.addTag(`${level}: ${text}`));
     },
     onMissing,
   };
