@@ -15,6 +15,9 @@ import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
 import { parseObjects } from '#operator/resources/pipeline/long-numbers.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+import { closeIfMoved } from '#proxy/common/process/dns/moved-names.ts';
+import { socketLookup } from '#proxy/common/process/dns/name-cache.ts';
+import { serverOfUrl } from '#proxy/common/primitives/net/proxy-variables.ts';
 import type { Access, Cluster } from './cluster.ts';
 import { PendingApiCalls, type PendingApiCall } from './pending-api-calls.ts';
 import { createReach, type Reach } from './reach.ts';
@@ -208,6 +211,7 @@ class Client implements ApiClient {
       ...(signal === undefined ? {} : { signal }),
     };
     const sent = this.base.protocol === 'http:' ? httpRequest(target) : httpsRequest(target);
+    closeIfMoved(sent, serverOfUrl(this.base));
     return answerTo(sent, text, { silence: request.silenceMs ?? silenceMs, flight });
   }
 
@@ -231,7 +235,7 @@ class Client implements ApiClient {
 
   private agent(access: Access, options: AgentOptions): HttpAgent {
     const { proxy = '' } = this.cluster;
-    const proxied = { ...options, ...(proxy !== '' && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }) };
+    const proxied = { ...options, lookup: socketLookup(), ...(proxy !== '' && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }) };
     return this.base.protocol === 'http:'
       ? new HttpAgent(proxied)
       : new HttpsAgent({ ...proxied, ...this.tlsOf(access) });

@@ -63,7 +63,7 @@ describe('an outbound call of a filter', () => {
     { hasLeft: false, connections: 1 },
     { hasLeft: true, connections: 2 },
   ])('uses $connections connections for four calls if the name has left their address: $hasLeft', async (row) => {
-    using _left = vi.spyOn(nameCache, 'hasLeft').mockReturnValue(row.hasLeft);
+    using _left = vi.spyOn(nameCache, 'hasLeft').mockImplementation((_, address) => row.hasLeft && address !== '');
     const outbound = new Outbound(allowAll);
     const connected = vi.fn<() => void>();
     server.on('connection', connected);

@@ -9,7 +9,8 @@ import { unbracketed } from '../primitives/net/address.ts';
 import { allowAll, type ConnectPolicy } from '../primitives/net/connect-policy.ts';
 import { contentDecoders, isGzip } from '../primitives/content-codings.ts';
 import { addRemedy, explained, ForbiddenAddress, statusError } from '../primitives/net/outbound-errors.ts';
-import { nameCache, socketLookup } from './dns/name-cache.ts';
+import { closeIfMoved } from './dns/moved-names.ts';
+import { socketLookup } from './dns/name-cache.ts';
 import { serverOfUrl } from '../primitives/net/proxy-variables.ts';
 import { type Destination, httpProxyAdvice, httpProxyFor } from './egress/route.ts';
 import { trustSystemCas } from './egress/system-cas.ts';
@@ -74,8 +75,11 @@ export class Outbound {
     for (const agent of Object.values(this.agents)) agent.destroy();
   }
 
-  /** Starts a request, which the caller must end. Throws for a forbidden address. */
-  open(url: URL, options: RequestOptions & { readonly agent?: boolean }): ClientRequest {
+  /**
+   * Starts a request, which the caller must end. Throws for a forbidden address. Pass `dnsName` if `options.lookup`
+   * resolves another name than the host of the URL.
+   */
+  open(url: URL, options: RequestOptions & { readonly agent?: boolean }, dnsName = url.hostname): ClientRequest {
     this.checkHost(url.hostname);
     const isSecure = url.protocol === 'https:';
     if (isSecure && options.rejectUnauthorized !== false) trustSystemCas();
@@ -84,7 +88,7 @@ export class Outbound {
     const start = (more?: TunnelOption): ClientRequest =>
       (isSecure ? requestSecurely : requestPlainly)(url, { lookup: this.lookup, ...options, ...more, agent });
     const request = tunnel === null ? start() : tunnelledRequest(start, tunnel);
-    if (tunnel === null) closeIfMoved(request, url.hostname);
+    closeIfMoved(request, { host: dnsName, port: serverOfUrl(url).port });
     return request.on('error', (error) =>
       addRemedy(error, this.adviceFor(url), (options.ca ?? this.connections.ca) !== undefined),
     );
@@ -200,16 +204,6 @@ export class Outbound {
     });
     return response ?? this.send({ ...call, repeatable: false });
   }
-}
-
-/**
- * Closes the connection after this request if `name` no longer resolves to the connection's address. A busy connection
- * never reaches its idle timeout, so it would otherwise stay with the former server.
- */
-function closeIfMoved(request: ClientRequest, name: string): void {
-  request.once('socket', ({ remoteAddress }) => {
-    if (remoteAddress !== undefined && nameCache.hasLeft(name, remoteAddress)) request.shouldKeepAlive = false;
-  });
 }
 
 /** For commands. Node's own `fetch` would ignore the system's CAs, and send calls for loopback to the HTTP proxy. */

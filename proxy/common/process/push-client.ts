@@ -9,10 +9,13 @@ import { messageOf, rootCause } from '../primitives/errors.ts';
 import { type Clock, systemClock } from './clock.ts';
 import { connectHttp2, type Http2Client } from './http2-client.ts';
 import { canonicalOrOriginal } from '../primitives/crypto/pem.ts';
+import { whenMoved } from './dns/moved-names.ts';
 
 export interface PushStreamOptions<T> {
   /** `host:port`. */
   readonly address: string;
+  /** The name that `address` came from. The stream ends when the name cache sees that name move. */
+  readonly dnsName?: string | undefined;
   readonly path: string;
   /** PEM. No other CA is trusted. */
   readonly ca: string;
@@ -47,7 +50,7 @@ export class PushStream<T> {
   private isOver = false;
 
   constructor(options: PushStreamOptions<T>) {
-    const { address, path, ca, serverName = operatorName, token, windowBytes, peer, times } = options;
+    const { address, path, ca, serverName = operatorName, token, windowBytes, peer, times, dnsName } = options;
     this.options = options;
     const settings = { enablePush: false, ...(windowBytes !== undefined && { initialWindowSize: windowBytes }) };
     this.client = connectHttp2(`https://${address}`, {
@@ -58,6 +61,10 @@ export class PushStream<T> {
     });
     const { session } = this.client;
     if (windowBytes !== undefined) session.on('connect', () => session.setLocalWindowSize(windowBytes));
+    if (dnsName !== undefined) {
+      const end = (): void => this.end(`${dnsName} has moved to another address`);
+      session.on('connect', (_, socket) => whenMoved(socket, { host: dnsName, port: socket.remotePort ?? 0 }, end));
+    }
     session.on('error', (error) => this.fail(error)).on('close', () => this.end('connection closed'));
     const headers = { ...options.headers, ':method': 'POST', ':path': path, authorization: `Bearer ${token}` };
     this.stream = session.request(headers, { endStream: false });

@@ -63,8 +63,8 @@ export class FetchBroker implements Disposable {
     const bytes = body === true ? length : (body?.length ?? 0);
     if (bytes === -1) headers['transfer-encoding'] = 'chunked';
     else if (body !== null || (method !== 'GET' && method !== 'HEAD')) headers['content-length'] = String(bytes);
-    const { outbound, lookup } = this.deps.network;
-    return outbound.open(url, { method, headers, lookup });
+    const { outbound, lookup, dnsNameOf } = this.deps.network;
+    return outbound.open(url, { method, headers, lookup }, dnsNameOf(url.hostname));
   }
 
   private follow({ id, method }: FetchMessage, request: ClientRequest, source: Body | Uint8Array | null): void {

@@ -11,6 +11,8 @@ const idleConnections = { keepAlive: true, maxFreeSockets: 32, timeout: 4000 };
 export interface FunctionNetwork {
   readonly outbound: Outbound;
   readonly lookup: LookupFunction;
+  /** The name that `lookup` resolves for a host. */
+  readonly dnsNameOf: (host: string) => string;
 }
 
 /**
@@ -27,9 +29,11 @@ export function functionNetwork(
   const inside = confinedTo === null ? null : { has: (host: string) => own(host) !== null };
   const outbound = new Outbound(policy, inside, idleConnections);
   // Short names are qualified here, because the resolver's search list would also find them in other domains.
+  const dnsNameOf = (host: string): string => own(host) ?? host;
   return {
     outbound,
-    lookup: (host, options, done) => outbound.lookupWithin(timeoutMs())(own(host) ?? host, options, done),
+    dnsNameOf,
+    lookup: (host, options, done) => outbound.lookupWithin(timeoutMs())(dnsNameOf(host), options, done),
   };
 }
 

@@ -4,8 +4,10 @@
 
 import { resultWithin } from '#proxy/common/process/clock.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
-import { joinHostPort, unbracketed } from '#proxy/common/primitives/net/address.ts';
+import { joinHostPort, serverOf, unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
+import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
 
 export interface AddressesOptions {
   /** `host:port`. */
@@ -17,6 +19,15 @@ export interface AddressesOptions {
 
 /** For DNS when addresses are already known. An unreachable server would take 10 s for each search domain. */
 const timeoutMs = 2_000;
+
+/**
+ * Also puts a name into the name cache, so that the stream follows a move. The name of a Service is left out: its Pods say
+ * goodbye when they leave, and thousands of sidecars would keep asking the cluster's DNS.
+ */
+export function resolveOperator(host: string): Promise<readonly string[]> {
+  if (!/\.svc(?:\.|$)/.test(host)) void nameCache.tryResolve(host.toLowerCase());
+  return lookupAddresses(host);
+}
 
 export class OperatorAddresses {
   private readonly options: AddressesOptions;
@@ -43,6 +54,12 @@ export class OperatorAddresses {
     }
     this.last = this.round.shift() ?? '';
     return this.last;
+  }
+
+  /** The configured host that has resolved to `address`. */
+  nameOf(address: string): string | undefined {
+    const [configured] = [...this.known].find(([, found]) => found.includes(address)) ?? [];
+    return configured && serverOf(configured, 0).host.toLowerCase();
   }
 
   /** Ends the round, because its remaining addresses may be hours old. */

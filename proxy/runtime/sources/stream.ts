@@ -13,9 +13,8 @@ import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
 import { pause, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { PushStream } from '#proxy/common/process/push-client.ts';
-import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
 import { endThread } from '#proxy/common/process/contain.ts';
-import { OperatorAddresses } from './operator-addresses.ts';
+import { OperatorAddresses, resolveOperator } from './operator-addresses.ts';
 import { StreamConversation, type Connection, type ProxySelf } from './stream-conversation.ts';
 import type { UnitSink, UnitSource, StreamStatus } from './source.ts';
 
@@ -76,7 +75,7 @@ export class StreamSource implements UnitSource {
       headers: {},
       reconnected: () => {},
       random: Math.random,
-      resolve: lookupAddresses,
+      resolve: resolveOperator,
       ...options,
       times: { ...streamTimes, ...options.times },
     };
@@ -208,6 +207,7 @@ export class StreamSource implements UnitSource {
     };
     const stream = new PushStream({
       ...target,
+      dnsName: this.candidates.nameOf(target.address),
       path: streamPath,
       serverName,
       headers,

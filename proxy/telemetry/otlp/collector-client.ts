@@ -15,6 +15,8 @@ import { type Outbound, responseTo } from '#proxy/common/process/outbound.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { addRemedy } from '#proxy/common/primitives/net/outbound-errors.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+import { isAtFormerAddress } from '#proxy/common/process/dns/moved-names.ts';
+import { serverOfUrl } from '#proxy/common/primitives/net/proxy-variables.ts';
 import { ExportError } from './export-error.ts';
 
 export interface CollectorClient {
@@ -165,6 +167,7 @@ function grpcClient(
     async send(body, signal) {
       outbound.checkHost(url.hostname);
       const message = framed(collector.gzip ? await compress(body) : body, collector.gzip);
+      if (client?.session.destroyed === false && isAtFormerAddress(client.session.socket, serverOfUrl(url))) close();
       if (client === null || client.session.closed || client.session.destroyed) {
         if (url.protocol === 'https:') trustSystemCas();
         const openTunnel = outbound.tunnelTo(url);

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import * as library from '@platformatic/kafka';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { whenMoved } from '#proxy/common/process/dns/moved-names.ts';
 import type { Failure } from './brokers.ts';
 import type { Security } from './security.ts';
 
@@ -45,6 +46,8 @@ export class Connections implements Disposable {
       return target;
     };
     this.pool.on('connecting', ({ connection }) => restrict(connection, targetOf));
+    this.pool.on('connect', ({ connection, broker }) =>
+ whenMoved(connection.socket, broker, () => void connection.close().catch(() => undefined)));
   }
 
   /** A connection to `host:port`, and the newest version of the call that both sides know. */

@@ -60,17 +60,20 @@ export class AnnouncementReconciler implements AsyncDisposable {
   private async run(): Promise<void> {
     const { signal } = this.ended;
     let failures = 0;
-    for (let turn = 0; !signal.aborted; turn++) {
+    let turn = 0;
+    while (!signal.aborted) {
       const closed = new AbortController();
       const close = (): void => closed.abort();
       signal.addEventListener('abort', close, { once: true });
-      const transport = new Transport({ ...this.options, turn, signal: closed.signal });
+      const transport = new Transport({ ...this.options, turn, signal: closed.signal, onMoved: close });
       const failure = await this.keep(transport, () => (failures = 0)).catch(asFailure);
+      const wasClosed = closed.signal.aborted;
       close();
       signal.removeEventListener('abort', close);
-      if (failure === undefined || signal.aborted) return;
+      if (failure === undefined || wasClosed) continue;
       // An idle connection may simply have been closed, so only the failure of a new connection counts.
       if (turn === 0 || failures > 0) this.options.onRound(failure);
+      turn++;
       await pause(this.clock, backOffMs(++failures, Math.random), signal);
     }
   }

@@ -18,6 +18,7 @@ import { ForbiddenAddress } from '#proxy/common/primitives/net/outbound-errors.t
 import { type Destination, httpProxyAdvice, httpProxyFor } from '#proxy/common/process/egress/route.ts';
 import { openTunnel } from '#proxy/common/process/egress/tunnel.ts';
 import { timeoutSignal } from '#proxy/common/process/timers.ts';
+import { whenMoved } from '#proxy/common/process/dns/moved-names.ts';
 import type { RegistryAccess } from '../compile/registry.ts';
 import { type RegistryEndpoint, registryEndpoint, type ServiceRegistrySpec } from '../resources/service-registry.ts';
 import { RegistryError, TooLargeError } from './registry-error.ts';
@@ -35,6 +36,11 @@ export interface TransportOptions {
   readonly tenant?: RegistryAccess['tenant'];
   /** Closes the transport. */
   readonly signal: AbortSignal;
+  /**
+   * The endpoint's name has moved away from a connection, so the caller should begin a new session. Single connections are
+   * not replaced, because indexes, tokens and watches only hold for the server that has issued them.
+   */
+  readonly onMoved?: () => void;
   readonly clock?: Clock;
   /** Default: the system resolver. */
   readonly lookup?: (name: string) => Promise<readonly { readonly address: string }[]>;
@@ -77,6 +83,7 @@ export class Transport {
   private readonly allows: TransportOptions['allows'];
   /** Null if the company's HTTP proxy never applies: to a Service, or to ZooKeeper, which does not speak HTTP. */
   private readonly destination: Destination | null;
+  private readonly onMoved: TransportOptions['onMoved'];
   private readonly lookup: NonNullable<TransportOptions['lookup']>;
   /** How often each endpoint has been tried before. */
   private readonly round: number;
@@ -84,7 +91,7 @@ export class Transport {
   private readonly agent = new Agent({ keepAlive: true, maxFreeSockets: 16 });
   private context: SecureContext | undefined;
 
-  constructor({ spec, credentials, turn, allows, tenant, signal, clock = systemClock, lookup }: TransportOptions) {
+  constructor({ spec, credentials, turn, allows, tenant, signal, clock = systemClock, lookup, onMoved }: TransportOptions) {
     const written = spec.endpoints[turn % spec.endpoints.length] ?? '';
     const endpoint = registryEndpoint(written);
     if (endpoint === null) throw new TypeError('the schema has let an invalid endpoint pass');
@@ -93,6 +100,7 @@ export class Transport {
     this.spec = spec;
     this.credentials = credentials;
     this.allows = allows;
+    this.onMoved = onMoved;
     const scheme = this.endpoint.secure ? 'https' : 'http';
     const isDirect = tenant === 'service' || spec.type === 'zookeeper';
     this.destination = isDirect ? null : { ...endpoint, scheme, outside: tenant === 'outside' };
@@ -131,6 +139,7 @@ export class Transport {
         const socket = await this.established(connectTcp({ host: address, port, noDelay: true }), 'connect');
         nameCache.noteConnection(this.endpoint.host, false);
         socket.setKeepAlive(true, 15_000);
+        if (this.onMoved) whenMoved(socket, { host: this.endpoint.host, port }, this.onMoved);
         return this.endpoint.secure ? await this.secured(socket, alpn) : socket;
       } catch (error) {
         failure = this.failure(error);
@@ -149,6 +158,8 @@ export class Transport {
       });
     });
     this.sockets.add(socket);
+    // openTunnel() connects directly if the name turns out to be internal.
+    if (this.onMoved) whenMoved(socket, to, this.onMoved);
     socket.on('error', () => {}).once('close', () => this.sockets.delete(socket));
     return this.endpoint.secure ? this.secured(socket, alpn) : socket;
   }

@@ -83,7 +83,8 @@ interface Session {
   readonly listeners: (() => void)[];
   /** Services that the session has not reported yet. */
   readonly awaited: Set<string>;
-  readonly afterFailure: boolean;
+  /** The session follows a failure or a move, so the registry's clients may not have registered again yet. */
+  readonly mayBeStarting: boolean;
 }
 
 export class RegistryWatcher implements AsyncDisposable {
@@ -103,6 +104,8 @@ export class RegistryWatcher implements AsyncDisposable {
   private session: Session | null = null;
   private running: Promise<void> | null = null;
   private synced = false;
+  /** The last session has ended because the name of its endpoint has moved. */
+  private hasMoved = false;
 
   constructor(options: WatcherOptions) {
     this.options = options;
@@ -173,10 +176,16 @@ export class RegistryWatcher implements AsyncDisposable {
     const { promise: broken, resolve, reject: fail } = Promise.withResolvers<void>();
     const end = (): void => resolve();
     this.ended.signal.addEventListener('abort', end, { once: true });
-    const transport = new Transport({ ...this.options, turn, signal: closed.signal });
+    const onMoved = (): void => {
+      this.hasMoved = true;
+      end();
+    };
+    const transport = new Transport({ ...this.options, turn, signal: closed.signal, onMoved });
     const awaited = new Set(this.wanted);
-    const session: Session = { transport, fail, listeners: [], awaited, afterFailure: this.failedEndpoints.size > 0 };
+    const mayBeStarting = this.failedEndpoints.size > 0 || this.hasMoved;
+    const session: Session = { transport, fail, listeners: [], awaited, mayBeStarting };
     this.session = session;
+    this.hasMoved = false;
     try {
       await Promise.race([broken, this.options.driver.watch(transport, this.watchOf(session))]);
       return null;
@@ -232,7 +241,7 @@ export class RegistryWatcher implements AsyncDisposable {
     known.dropped = dropped;
     known.wasListed = true;
     const before = known.instances;
-    if (isFirst && session.afterFailure && before !== null && instances.length * 2 < before.length) {
+    if (isFirst && session.mayBeStarting && before !== null && instances.length * 2 < before.length) {
       this.missing.set(service, this.missing.get(service) ?? before);
     }
     const kept = this.missing.get(service);

@@ -7,6 +7,7 @@ import { AbstractConnector, Redis } from 'ioredis';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+import { whenMoved } from '#proxy/common/process/dns/moved-names.ts';
 
 export interface RedisServer {
   /** `host:port`. */
@@ -54,7 +55,8 @@ function dial({ address, tls, ca }: RedisServer, policy: Policy): Socket {
   const host = unbracketed(name);
   policy.checkHost(host);
   const options = { host, port: Number(port), lookup: policy.lookup };
-  if (tls !== true) return connectPlainly(options);
-  if (!ca) trustSystemCas();
-  return connectSecurely({ ...options, ...(isIP(host) === 0 && { servername: host }), ...(ca ? { ca } : {}) });
+  if (tls === true && !ca) trustSystemCas();
+  const socket = tls !== true ? connectPlainly(options) : connectSecurely({ ...options, ...(isIP(host) === 0 && { servername: host }), ...(ca ? { ca } : {}) });
+  whenMoved(socket, options, () => socket.destroy(new Error('its name has moved to another address')));
+  return socket;
 }
