@@ -3,8 +3,9 @@
 
 import { anyHost, hostsOfIngress, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
 import { answersAtRoot } from '#operator/dialects/ingress/nginx/compile/claims.ts';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
-import { differencesOf, lostBackendPolicies, lostGlobalFilters, obstaclesOf } from './limits.ts';
+import { listOf, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { gainedPolicies, lostPolicies } from './backend-policies.ts';
+import { differencesOf, lostGlobalFilters, obstaclesOf } from './limits.ts';
 import { Names } from './names.ts';
 import { RuleWriter } from './rules.ts';
 import { type ReadIngress, rootKey, type Survey } from './survey.ts';
@@ -61,13 +62,14 @@ export function convertIngress(ingress: ReadIngress, context: Context): Conversi
     gateways.length === 0 && secured.length > 0
       ? [`Gateway ${context.gateway} needs a certificate for ${secured.join(', ')} on port ${context.ports.https}`]
       : [];
+  const routes = routesOf(ingress, sites, parent, context);
   return {
-    objects: [...gateways, ...routesOf(ingress, sites, parent, context), ...writer.pipelines],
+    objects: [...gateways, ...routes, ...writer.pipelines],
     obstacles: [],
     differences: [
       ...new Set([
         ...differencesOf(ingress),
-        ...lostBackendPolicies(ingress, context.survey),
+        ...policyDifferences(ingress, { writer, routes }, context),
         ...writer.differences,
         ...elsewhere,
         ...redirected.map(
@@ -76,6 +78,28 @@ export function convertIngress(ingress: ReadIngress, context: Context): Conversi
       ]),
     ],
   };
+}
+
+function policyDifferences(
+  ingress: ReadIngress,
+  { writer, routes }: { readonly writer: RuleWriter; readonly routes: readonly Mapping[] },
+  { survey, gateway }: Context,
+): string[] {
+  const backends = [...writer.backends.values()];
+  const direct = backends.filter(({ pipelines }) => pipelines.size === 0);
+  return [
+    ...lostPolicies(ingress, survey, direct.length < backends.length),
+    ...(direct.length > 0 ? gainedPolicies(ingress, survey, gateway) : []),
+    ...backends.flatMap(({ service, policies, pipelines }) => {
+      const users = pipelines.size || routes.filter((route) => backendNamesOf(route).includes(service)).length;
+      return policies.differences({ isPipeline: pipelines.size > 0, isSplit: users > 1 });
+    }),
+  ];
+}
+
+function backendNamesOf({ spec }: Mapping): unknown[] {
+  const references = listOf(mappingOf(spec)['rules']).flatMap((rule) => listOf(mappingOf(rule)['backendRefs']));
+  return references.map((reference) => mappingOf(reference)['name']);
 }
 
 /** The hosts on which the Ingress redirects the requests that no path matches. */
@@ -91,7 +115,8 @@ function redirectedHosts(ingress: ReadIngress, survey: Survey): string[] {
 }
 
 /** A canary gets no routes of its own. Its backends are added to the routes of the stable Ingresses. */
-function convertCanary({ raw, spec }: ReadIngress, context: Context): Conversion {
+function convertCanary(ingress: ReadIngress, context: Context): Conversion {
+  const { raw, spec } = ingress;
   const found = (spec.canaryRules ?? []).flatMap(({ host, paths }) =>
     paths.flatMap((path) => context.survey.host(host || anyHost).winners.get(placeKey(path)) ?? []),
   );
@@ -103,7 +128,7 @@ function convertCanary({ raw, spec }: ReadIngress, context: Context): Conversion
   const differences = stable.map(
     (other) => `it is now part of the routes of Ingress ${other.raw.name}; delete both together`,
   );
-  return { objects: [], obstacles: [], differences };
+  return { objects: [], obstacles: [], differences: [...differences, ...lostPolicies(ingress, context.survey, true)] };
 }
 
 function refused(obstacles: readonly string[]): Conversion {

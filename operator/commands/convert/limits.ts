@@ -6,7 +6,6 @@ import type { Translation } from '#operator/dialects/ingress/nginx/annotations/t
 import type { IngressSettings } from '#operator/dialects/ingress/resources/annotations.ts';
 import type { ReadIngress, Survey } from './survey.ts';
 import { ingressClassNameOf } from '#operator/dialects/ingress/nginx/annotations/class.ts';
-import { policyTargetsOf } from '#operator/resources/backend-policy.ts';
 import { targetsOf } from '#operator/resources/pipeline/read-pipeline.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 
@@ -61,24 +60,6 @@ export function lostGlobalFilters({ raw }: ReadIngress, { globalFilters }: Surve
     );
     return covers && !stays
       ? `its routes would lose GlobalFilter ${namespace}/${name}; let that also target a Gateway, and name it in --gateway`
-      : [];
-  });
-}
-
-/**
- * BackendPolicies that target the Ingress or its class do not apply to the converted routes. Such policies do not restrict
- * access, so their loss is a difference and not an obstacle.
- */
-export function lostBackendPolicies({ raw }: ReadIngress, { backendPolicies }: Survey): string[] {
-  const className = ingressClassNameOf(raw);
-  return backendPolicies.flatMap(({ namespace, name, spec }) => {
-    const applies = policyTargetsOf(spec).some((target) =>
-      target.kind === 'Ingress'
-        ? target.name === raw.name && namespace === raw.namespace
-        : target.kind === 'IngressClass' && target.name === (className ?? target.name),
-    );
-    return applies
-      ? `BackendPolicy ${namespace}/${name} does not follow the Ingress; let it target the Gateway, the routes or their Services`
       : [];
   });
 }

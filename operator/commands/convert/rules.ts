@@ -13,8 +13,10 @@ import { restricts, type Route } from '#operator/dialects/ingress/nginx/annotati
 import type { IngressBackend, IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { ServicePolicies } from './backend-policies.ts';
 import { canaryOf, withCanary } from './canaries.ts';
 import type { Names } from './names.ts';
 import { type ReadIngress, rootKey, type Survey } from './survey.ts';
@@ -31,6 +33,8 @@ export class RuleWriter {
   readonly pipelines: Mapping[] = [];
   readonly obstacles: string[] = [];
   readonly differences: string[] = [];
+  /** By Service and port. `pipelines` is empty if the rules name the Service directly. */
+  readonly backends = new Map<string, { readonly service: string; readonly policies: ServicePolicies; readonly pipelines: Set<string> }>();
   private readonly ingress: ReadIngress;
   private readonly survey: Survey;
   private readonly names: Names;
@@ -151,8 +155,15 @@ export class RuleWriter {
     const { scheme, protocol } = port === undefined ? { scheme: 'http' } : spokenOf(port);
     const number = typeof backend.port === 'number' ? backend.port : port?.port;
     const { serverMaxBodySize } = spec.settings;
+    const { policies, pipelines } = getOrInsert(this.backends, `${name}:${number ?? backend.port}`, () => ({
+      service: name,
+      policies: new ServicePolicies(this.ingress, { name, port: backend.port }, this.survey),
+      pipelines: new Set<string>(),
+    }));
     // A plain backendRef has no pool settings, so the backend needs a Pipeline if annotations change any default of the pool.
-    const defaults = { loadBalance: { policy: 'roundRobin' }, serverMaxBodySize };
+    // Under a policy for balancing, even an annotation with `roundRobin` changes something.
+    const loadBalance = policies.setting('loadBalance').length === 0 ? { policy: 'roundRobin' } : {};
+    const defaults = { loadBalance, serverMaxBodySize };
     const isPlain =
       spec.nginx === null && serverMaxBodySize < 0 && sameValue({ ...defaults, ...withSettings({}, spec) }, defaults);
     if (isPlain && scheme === 'http' && number !== undefined) return [{ name, port: number }];
@@ -171,11 +182,14 @@ export class RuleWriter {
         `certificates of Service ${name} are still not verified; see \`tlsVerify\` in its Pipeline`,
       );
     }
+    const changes = policies.poolChanges();
     const pipeline =
       route === undefined
-        ? { filters: [{ name: 'proxy', kind: 'Proxy', pools: [pool] }] }
-        : this.nginxPipeline(route, { backend, pool, part: spec.filters?.length === 0 ? undefined : 'rest' }, located);
-    return [{ group: pipelineKind.group, kind: 'Pipeline', name: this.nameOf(pipeline, name) }];
+        ? { filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ ...pool, ...changes }] }] }
+        : this.nginxPipeline({ ...route, pool: { ...route.pool, ...changes } }, { backend, pool, part: spec.filters?.length === 0 ? undefined : 'rest' }, located);
+    const pipelineName = this.nameOf(pipeline, name);
+    pipelines.add(pipelineName);
+    return [{ group: pipelineKind.group, kind: 'Pipeline', name: pipelineName }];
   }
 
   private nginxPipeline(

@@ -5,7 +5,9 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { anyHost, hostsOfIngress, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
 import { certifiedHosts, coveredByTls } from '#operator/dialects/ingress/compile/tls-hosts.ts';
 import type { IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import type { BackendPolicySpec } from '#operator/resources/backend-policy.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { keyOf, type RawObject, titleOf } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { kinds } from '#operator/startup/extensions.ts';
@@ -14,6 +16,13 @@ export interface ReadIngress {
   readonly raw: RawObject;
   readonly spec: IngressSpec;
   readonly diagnostics: readonly Diagnostic[];
+}
+
+export interface ReadPolicy extends BackendPolicySpec {
+  readonly title: string;
+  readonly namespace: string;
+  /** Empty if the policy is invalid. */
+  readonly settings: Mapping;
 }
 
 export interface SurveyedHost {
@@ -28,7 +37,8 @@ export interface SurveyedHost {
 
 export interface Survey {
   readonly globalFilters: readonly RawObject[];
-  readonly backendPolicies: readonly RawObject[];
+  /** Sorted by name within a namespace. */
+  readonly backendPolicies: readonly ReadPolicy[];
   host(name: string): SurveyedHost;
   service(namespace: string, name: string): ServiceSpec | null;
 }
@@ -62,7 +72,7 @@ export function surveyOf(ingresses: readonly ReadIngress[], objects: readonly Ra
   const services = new Map(objects.filter(({ kind }) => kind === 'Service').map((raw) => [keyOf(raw), raw]));
   return {
     globalFilters: objects.filter(({ kind }) => kind === 'GlobalFilter'),
-    backendPolicies: objects.filter(({ kind }) => kind === 'BackendPolicy'),
+    backendPolicies: objects.filter(({ kind }) => kind === 'BackendPolicy').flatMap(readPolicy).toSorted((a, b) => (a.title < b.title ? -1 : 1)),
     host,
     service(namespace, name) {
       const raw = services.get(keyOf({ kind: 'Service', namespace, name }));
@@ -70,4 +80,11 @@ export function surveyOf(ingresses: readonly ReadIngress[], objects: readonly Ra
       return value?.kind === 'Service' ? value.spec : null;
     },
   };
+}
+
+function readPolicy(raw: RawObject): ReadPolicy[] {
+  const { value } = parseObject(raw, { kinds, portMode: 'files' });
+  if (value?.kind !== 'BackendPolicy') return [];
+  const { targets, settings, unset } = value.spec;
+  return [{ title: titleOf(raw), namespace: raw.namespace, targets, settings: settings ?? {}, unset: settings === null ? [] : unset }];
 }

@@ -75,18 +75,23 @@ interface IngressBackendUse {
 }
 
 export function ingressScope(read: Reader, use: IngressBackendUse): BackendScope {
-  const { origin, spec, target, annotated = {}, decided = [], canary = origin } = use;
+  const { origin, spec, target, canary = origin } = use;
   const { namespace } = origin;
   const targets = targetsWithPolicies(read, [
     targetKey({ kind: 'IngressClass', name: classOfIngress(read, spec) }, ''),
     ...[target.service, target.alias].flatMap((service) => (service ? serviceTargets(read, service, namespace) : [])),
     ...[origin, canary].map(({ name }) => targetKey({ kind: 'Ingress', name }, namespace)),
   ]);
+  return { targets, ...ingressPrecedence(use) };
+}
+
+/** Which settings of a backend policies may override. `easegress convert` keeps these rules in the pools that it writes. */
+export function ingressPrecedence({ spec, annotated = {}, decided = [] }: Pick<IngressBackendUse, 'spec' | 'annotated' | 'decided'>): Required<Pick<BackendScope, 'defaults' | 'ignored' | 'hasOwnTimeout'>> {
   const defaults: SettingName[] = ['failureCodes'];
   // No annotation can set 0s. That is the default of `backend-protocol: GRPC`.
   const hasOwnTimeout = spec.settings.timeout !== '' || (annotated['timeout'] ?? '0s') !== '0s';
   if (!hasOwnTimeout) defaults.push('timeout');
   // The class `nginx` buffers requests by default, which a policy may override unless an annotation has decided it.
   if (!decided.includes('bufferRequests')) defaults.push('bufferRequests');
-  return { targets, defaults, ignored: decided, hasOwnTimeout };
+  return { defaults, ignored: decided, hasOwnTimeout };
 }
