@@ -3,6 +3,7 @@
 
 import { hash } from 'node:crypto';
 import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { requestSlot, type SlotValues } from './slot.ts';
 
 /** These claims change whenever the token of a user is renewed. */
 const perToken = ['at_hash', 'auth_time', 'c_hash', 'exp', 'iat', 'jti', 'nbf', 'nonce'];
@@ -50,6 +51,14 @@ export class Claims {
     const lasting = Object.entries(claims).filter(([name]) => !hasSubject || !perToken.includes(name));
     return (this.key = hash('sha256', JSON.stringify(lasting), 'base64url'));
   }
+}
+
+/** The claims that the request has come to depend on. Caches add them to their keys. */
+export const usedClaimsSlot = requestSlot<readonly Claims[]>([]);
+
+export function noteClaimsUse(ctx: SlotValues, claims: Claims): void {
+  const used = ctx.get(usedClaimsSlot);
+  if (!used.includes(claims)) ctx.set(usedClaimsSlot, [...used, claims]);
 }
 
 /** Integers that a double would round become strings, so that the IDs of two users never become equal. Throws SyntaxError. */

@@ -4,6 +4,10 @@ import { hash } from 'node:crypto';
 import { budgetIdOf, type Measure } from '#proxy/common/contract/reports/budgets.ts';
 import type { ConsumerContent, ConsumersContent, PlanContent } from '#proxy/common/contract/units/consumers-unit.ts';
 import { type BudgetKey, budgetKey } from '#proxy/limits/usage/budget-table.ts';
+import { requestSlot } from './slot.ts';
+
+/** Set once a filter has identified the consumer, and has admitted and counted the request. */
+export const consumerSlot = requestSlot<Consumer | null>(null);
 
 export class Consumer {
   readonly content: ConsumerContent;

@@ -12,16 +12,17 @@ import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { RepeatableBody } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
-import type { Claims } from './claims.ts';
+import { type Claims, noteClaimsUse } from './claims.ts';
 import { DeferredNode } from './deferred-node.ts';
 import type { AbortListener, PipelineRequest, PipelineResponse, RequestContext, UpstreamNote } from './filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
 import { type SharedState, SharedStateAccessors } from './shared-state.ts';
 import { shareBody } from './bodies/shared-body.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
-import { readTraceContext, type TraceContext } from './trace-context.ts';
+import { routeParams } from './route-params.ts';
+import type { Slot } from './slot.ts';
 import { processNow } from './clock.ts';
-import type { AttemptSpan, Operation } from './request-trace.ts';
+import type { AttemptSpan } from './request-trace.ts';
 import { noReaders, type Reader } from './bodies/whole-response.ts';
 
 export const defaultNamespace = 'DEFAULT';
@@ -60,14 +61,14 @@ export class Context extends SharedStateAccessors implements RequestContext {
   /** For the context of a step's call: the context in which the step runs. */
   private caller: Context | null = null;
 
-  cacheOffer: RequestContext['cacheOffer'] = null;
+  /** The values of the slots that each branch has for itself, by their index. */
+  private slots: unknown[] | null = null;
   /** Nodes that follow the running flow: after a branch, or in the pipeline after the route's own. */
   laterReaders: readonly Reader[] = noReaders;
   namespace: string = defaultNamespace;
   aborted: ProxyError | null = null;
   /** Why the response did not come from the upstream; the last fail() wins. */
   failure: ProxyError | null = null;
-  variables: object | null = null;
   upstreamNotes: UpstreamNote[] | null = null;
   readonly traces: PipelineTrace[] = [];
 
@@ -108,8 +109,19 @@ export class Context extends SharedStateAccessors implements RequestContext {
     return this.shared.workflow?.isBegun === true;
   }
 
-  get traceContext(): TraceContext | null {
-    return this.defaultRequest === null ? null : readTraceContext(this.defaultRequest.headers);
+  get<T>(slot: Slot<T>): T {
+    const value = (slot.isPerBranch ? this.slots : this.shared.slots)?.[slot.index];
+    // Type-safe because only set() writes at this index.
+    return value === undefined ? slot.initial : (value as T);
+  }
+
+  set<T>(slot: Slot<T>, value: NoInfer<T>): void {
+    const slots = slot.isPerBranch ? (this.slots ??= []) : (this.shared.slots ??= []);
+    slots[slot.index] = value;
+  }
+
+  routeParams(): object {
+    return routeParams(this.shared);
   }
 
   get request(): PipelineRequest | null {
@@ -156,6 +168,12 @@ export class Context extends SharedStateAccessors implements RequestContext {
     if (this.namespace === defaultNamespace) this.shared.claims = claims;
   }
 
+  readClaims(): Claims | null {
+    const { claims } = this.shared;
+    if (claims !== null) noteClaimsUse(this, claims);
+    return claims;
+  }
+
   noteRewrite(formerTarget: string): void {
     const { defaultRequest: request, defaultResponse: response } = this;
     // A rewrite after the response, as for an error page, says nothing about the path that the route's server got.
@@ -183,11 +201,6 @@ export class Context extends SharedStateAccessors implements RequestContext {
     const { spanId = '', spanName = '' } = span ?? {};
     const place = { steps, step: steps.length, call: this };
     this.trace.attempted({ note, spanId, spanName, method, target, endedAt: processNow(), ...place });
-  }
-
-  noteOperation(operation: Operation): void {
-    const operations = (this.shared.operations ??= []);
-    if (operations.length < maxTags) operations.push(operation);
   }
 
   private keepNote(note: UpstreamNote): void {

@@ -24,9 +24,8 @@ import type { Claims } from './claims.ts';
 import type { DataThread } from './data-thread.ts';
 import type { RouteStage } from '#proxy/common/contract/logins/later-rules.ts';
 import type { LoginState } from './login-state.ts';
-import type { Packet } from './packet.ts';
-import type { TraceContext } from './trace-context.ts';
-import type { AttemptSpan, Operation, RequestTrace } from './request-trace.ts';
+import type { SlotValues } from './slot.ts';
+import type { AttemptSpan, RequestTrace } from './request-trace.ts';
 import type { Consumer, ConsumerDirectory } from './consumer-directory.ts';
 
 /** A request inside the pipeline: the head may be changed by filters, the body has one owner. */
@@ -75,14 +74,6 @@ export interface FailedRequest extends Pick<RequestContext, 'upstreamOf'> {
   readonly path: string;
   readonly headers: HeaderList;
   readonly requestId: string;
-}
-
-export interface FailedBranch {
-  readonly namespaces: readonly string[];
-  /** The namespaces of the nodes that have failed or did not run. All of `namespaces`, unless those nodes are steps. */
-  readonly unfinished: readonly string[];
-  /** The step that has ended the branch, with the status and the text for the client. */
-  readonly step: { readonly namespace: string; readonly status: number; readonly detail: string } | null;
 }
 
 /** One upstream call, for the log and metrics. */
@@ -147,8 +138,11 @@ export interface SideEffectRecords {
   readonly removedQueryKeys: Map<string, string>;
 }
 
-/** What a filter sees of one request. Filters run one after the other, so the active namespace is unambiguous. */
-export interface RequestContext {
+/**
+ * What a filter sees of one request. Filters run one after the other, so the active namespace is unambiguous. State that
+ * serves one filter or feature belongs in a slot (slot.ts), and not in a further member.
+ */
+export interface RequestContext extends SlotValues {
   /** Request of the active namespace, or null when none was built there. */
   readonly request: PipelineRequest | null;
   /** Response of the active namespace, or null. Setting it cancels the body of the previous response. */
@@ -157,35 +151,13 @@ export interface RequestContext {
   readonly namespace: string;
   readonly requests: ReadonlyMap<string, PipelineRequest>;
   readonly responses: ReadonlyMap<string, PipelineResponse>;
-  /** The branches that have failed or were late. */
-  readonly failedBranches: readonly FailedBranch[];
-  /** The namespaces of the steps whose `if` was false. */
-  readonly skippedNamespaces: readonly string[];
   /** A server of any pool, or its cache, has responded to a call for this request. */
   readonly hasServerResponded: boolean;
   /** `data.PIPELINE` is the pipeline's data. */
   readonly data: Record<string, unknown>;
-  /** Belongs to `proxy/toolkit/variables`, which creates it on first use. */
-  variables: object | null;
-  /** Whether the request gets a line in the access log. */
-  isLogged: boolean;
-  /** Set once a filter has identified the consumer, and has admitted and counted the request. */
-  consumer: Consumer | null;
-  /** For the log, the trace and the console, also if the request is refused. `` if unknown. */
-  consumerName: string;
-  operationId: string;
   readonly peer: Peer;
-  /** The MQTT packet that the request stands for; null for HTTP. */
-  readonly packet: Packet | null;
-  /**
-   * Set by a filter that has translated the request to gRPC. It runs last, after the gateway has turned its own errors into
-   * gRPC statuses, and returns the body for the client.
-   */
-  encodeGrpc: ((headers: HeaderList, body: Body | null) => Body | null) | null;
   /** Null unless a filter on the route `caches`. */
   readonly originalRequest: OriginalRequest | null;
-  /** A `CacheOffer` for the pools that the client's request reaches later. The pipeline only carries it. */
-  cacheOffer: object | null;
   /** The client's address after trusted forwarding headers. */
   readonly realIp: string;
   /** The ID in the access log and in upstream requests; `` if requests have no IDs. */
@@ -205,9 +177,8 @@ export interface RequestContext {
   /** Paths are only decoded for comparison, never normalised. */
   readonly matchesAsSent: boolean;
   readonly routePath: RoutePath;
-  readonly routeCaptures: RouteCaptures | null;
-  /** The decoded path that the route has matched. Filters of a listener or of an earlier route may have rewritten it. */
-  readonly routedPath: string;
+  /** The named parts of the path that the route has matched, decoded. */
+  routeParams(): object;
   /** Null unless the request may be routed again, in which case the filter may run again. */
   readonly sideEffects: SideEffectRecords | null;
   /** The name of the rule unit that matched the request, or `` if there is none. */
@@ -225,33 +196,23 @@ export interface RequestContext {
    * edit may have given the pool other servers, which must not get this request's credentials.
    */
   upstreamOf(pool: PoolHandle): Upstream;
-  /** The trace context in the current headers of the client's request; null if there is none. */
-  readonly traceContext: TraceContext | null;
   /** Null unless the gateway traces the request. */
   readonly trace: RequestTrace | null;
   /** Null while the client is connected. */
   readonly aborted: ProxyError | null;
-  /** The claims that the request has come to depend on. Caches add them to their keys. */
-  readonly usedClaims: readonly Claims[];
   /** For a filter that has verified a token. Has no effect outside the namespace DEFAULT. */
   setClaims(claims: Claims): void;
-  /** The claims of the last token that was verified in DEFAULT, or null. Adds them to `usedClaims`. */
+  /** The claims of the last token that was verified in DEFAULT, or null. Adds them to `usedClaimsSlot`. */
   readClaims(): Claims | null;
   /** Like readClaims(), for a check that only admits or refuses the request. Caches need not tell its users apart. */
   readonly verifiedClaims: Claims | null;
   readonly login: LoginState;
-  /** Adds to `usedClaims`. */
-  noteClaimsUse(claims: Claims): void;
-  /** A template or step has used this header of the client, in lower case. Steps then keep their response private. */
-  noteHeaderUse(name: string): void;
   /** Adds a remark to the access log. A diagnosis also lists the request among the console's failures. */
   addTag(tag: string | Diagnosis): void;
   /** The filter has changed the path of `formerTarget`, using only that path and the spec, so logs may show the result. */
   noteRewrite(formerTarget: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
-  /** Also works while the response streams, and in an onDone() callback. */
-  noteOperation(operation: Operation): void;
   /** Records why the response is not the upstream's; the access log names its layer. Null clears it. */
   fail(error: ProxyError | null): void;
   /** What was last passed to fail(). */

@@ -1,6 +1,8 @@
 // An MQTT packet as filters see it. It comes from the broker, so neither an HTTP client nor a header can forge it.
 
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { RequestContext } from './filter.ts';
+import { requestSlot } from './slot.ts';
 
 export interface Packet {
   readonly type: 'Connect' | 'Publish' | 'Subscribe' | 'Unsubscribe' | 'Disconnect';
@@ -18,8 +20,12 @@ export interface Packet {
   isBanned: boolean;
 }
 
+/** The packet that the request stands for; null for HTTP. */
+export const packetSlot = requestSlot<Packet | null>(null);
+
 /** For filters that only work on packets. An HTTP request fails with 500, so that it never passes unchecked. */
-export function packetOf({ packet }: { readonly packet: Packet | null }): Packet {
+export function packetOf(ctx: RequestContext): Packet {
+  const packet = ctx.get(packetSlot);
   if (packet === null)
     throw new Error('it only works on MQTT packets; use its pipeline in the `rules` of an MQTTProxy');
   return packet;
@@ -27,13 +33,14 @@ export function packetOf({ packet }: { readonly packet: Packet | null }): Packet
 
 /** Sets a connecting client's username to its account name, for the rest of this flow and for its connection. */
 export function renameUser(
-  { packet, data }: { readonly packet: Packet | null; readonly data: Record<string, unknown> },
+  ctx: RequestContext,
   headers: HeaderList,
   username: string,
 ): void {
+  const packet = ctx.get(packetSlot);
   if (packet?.type !== 'Connect') return;
   packet.username = username;
-  data['mqtt'] = Object.assign({}, data['mqtt'], { username });
+  ctx.data['mqtt'] = Object.assign({}, ctx.data['mqtt'], { username });
   headers.set('X-MQTT-Username', escapedForHeader(username));
 }
 

@@ -17,6 +17,7 @@ import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FlowEnd } from './context.ts';
 import type { Deferred, PipelineRequest, RequestContext } from './filter.ts';
+import { branchSlot, requestSlot } from './slot.ts';
 
 type Nodes = NonNullable<PipelineText['flow']>;
 type Branches = readonly (readonly (string | readonly [filter: string, jumpIf: Record<string, string>])[])[];
@@ -295,9 +296,22 @@ describe('the state of a request', () => {
     const ctx = testContext();
     ctx.shared.maxBodySize = 100;
     const branch = ctx.fork(['a']);
-    branch.isLogged = false;
+    branch.loggedTarget = '/redacted';
     expect(branch.shared).toBe(ctx.shared);
-    expect([branch.maxBodySize, ctx.isLogged]).toEqual([100, false]);
+    expect([branch.maxBodySize, ctx.loggedTarget]).toEqual([100, '/redacted']);
+  });
+
+  it.each([
+    ['shares a slot of the request with its branches', requestSlot<string | null>('initial'), 'parent', null],
+    ['keeps a slot of a branch apart', branchSlot<string | null>('initial'), 'initial', 'parent'],
+  ])('%s', (_, slot, inBranch, afterJoin) => {
+    const ctx = testContext();
+    ctx.set(slot, 'parent');
+    const branch = ctx.fork(['a']);
+    expect(branch.get(slot)).toBe(inBranch);
+    branch.set(slot, null);
+    ctx.join(branch, ['a']);
+    expect([ctx.get(slot), testContext().get(slot)]).toEqual([afterJoin, 'initial']);
   });
 
   it('tells the hooks of a branch that has ended why the request was aborted later', () => {
@@ -315,7 +329,7 @@ describe('the state of a request', () => {
     const setByFork = 'shared isBranch caller laterReaders';
     const mergedByJoin = `defaultRequest defaultResponse namedRequests namedResponses upstreamNotes hooks keptBodies
       traces failure`;
-    const endsWithTheBranch = `cacheOffer variables namespace aborted hold closed flow node unmapped steps handling
+    const endsWithTheBranch = `slots namespace aborted hold closed flow node unmapped steps handling
       deferred earlyResult earlyFailure nodeStartedAt flowDone`;
     const decided = new Set(`${setByFork} ${mergedByJoin} ${endsWithTheBranch}`.split(/\s+/));
     const undecided = Object.keys(testContext()).filter((field) => !decided.has(field));

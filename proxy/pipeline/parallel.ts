@@ -13,6 +13,7 @@ import type { PipelineInstance } from './instance.ts';
 import type { RecentStates } from './recent-states.ts';
 import type { Step } from './step.ts';
 import { isResponseRead, noReaders, type Reader } from './bodies/whole-response.ts';
+import { failedBranchesSlot } from './workflow-slots.ts';
 
 /** The only result of the node, other than ``. */
 export const branchFailed = 'branchFailed';
@@ -122,13 +123,13 @@ class ParallelRun implements AbortListener {
       const failure = last.failure ?? last.aborted;
       if (step !== undefined && failure !== null) this.failedStep ??= { step, failure };
       const rest = flow.nodes.slice(last.node).filter(({ filter }) => filter !== null);
-      const { shared } = this.ctx;
-      shared.failedBranches = shared.failedBranches.concat({
+      const failedBranches = this.ctx.get(failedBranchesSlot).concat({
         namespaces: own,
         // A node that is not a step may have been meant to check or edit an earlier response, so no response is final.
         unfinished: rest.every((node) => node.step !== undefined) ? rest.map(({ namespace }) => namespace) : own,
         step: step === undefined || failure === null ? null : step.describeFailure(last, failure),
       });
+      this.ctx.set(failedBranchesSlot, failedBranches);
     }
     // A step has its own live state.
     const reason = this.ctx.aborted === null && step === undefined ? serverFailureOf(last) : '';

@@ -1,9 +1,9 @@
 // The named parts of the path that a request's route has matched, which templates read as `.params`.
 
-import type { RequestContext } from './filter.ts';
+import type { SharedState } from './shared-state.ts';
 
 /** The decoded values by name. An optional group that has matched nothing is left out. */
-export function routeParams({ routePath: { regexp }, routeCaptures, routedPath }: RequestContext): object {
+export function routeParams({ routePath: { regexp }, routeCaptures, routedPath }: SharedState): object {
   if (routeCaptures !== null)
     return Object.fromEntries(routeCaptures.names.map((name, index) => [name, routeCaptures.values[index]]));
   const groups = regexp?.groups(routedPath) ?? [];

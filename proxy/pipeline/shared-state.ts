@@ -2,7 +2,8 @@
 // the same object, so nothing here is copied into a branch or merged back.
 //
 // A new field belongs here if it describes the client, the route or the outcome of the whole request. It belongs in
-// Context if two branches that run at the same time need different values.
+// Context if two branches that run at the same time need different values. State of one filter or feature belongs in a
+// slot (slot.ts).
 
 import type { Diagnosis } from './diagnosis.ts';
 import { currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
@@ -10,12 +11,10 @@ import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { currentVersionOf, type PoolHandle, type Upstream } from '#proxy/upstream/upstream.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Claims } from './claims.ts';
-import type { Consumer } from './consumer-directory.ts';
 import type { SideEffects } from './side-effects.ts';
-import type { FailedBranch, PipelineRequest, RequestContext, RouteCaptures, RoutePath } from './filter.ts';
+import type { PipelineRequest, RouteCaptures, RoutePath } from './filter.ts';
 import { LoginState, type StagedRoute } from './login-state.ts';
-import type { Packet } from './packet.ts';
-import type { Operation, RequestTrace } from './request-trace.ts';
+import type { RequestTrace } from './request-trace.ts';
 import type { Workflow } from './workflow.ts';
 
 export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
@@ -35,10 +34,6 @@ export function routedVersionOf(pool: PoolHandle, configuration: RoutedConfigura
   return configuration.formerVersionOf(pool) ?? currentVersionOf(pool);
 }
 
-const noNamespaces: readonly string[] = [];
-const noBranches: readonly FailedBranch[] = [];
-const noClaims: readonly Claims[] = [];
-
 /** RequestContext documents the fields that filters can see. */
 export class SharedState {
   readonly origin: RequestOrigin;
@@ -54,6 +49,7 @@ export class SharedState {
   matchesAsSent = false;
   routePath = anyPath;
   routeCaptures: RouteCaptures | null = null;
+  /** The decoded path that the route has matched. Filters of a listener or of an earlier route may have rewritten it. */
   routedPath = '';
   sideEffects: SideEffects | null = null;
   ruleUnit = '';
@@ -63,32 +59,22 @@ export class SharedState {
   originalRequest: OriginalRequest | null = null;
   waited = 0;
   trace: RequestTrace | null = null;
-  /** Set by the MQTT broker's hooks. */
-  packet: Packet | null = null;
 
-  // Filters and `parallel` nodes set these.
-  consumer: Consumer | null = null;
-  consumerName = '';
+  // Filters and steps set these.
   claims: Claims | null = null;
-  usedClaims = noClaims;
   login: LoginState | null = null;
-  operationId = '';
-  isLogged = true;
   loggedTarget: string;
-  encodeGrpc: RequestContext['encodeGrpc'] = null;
-  failedBranches = noBranches;
-  skippedNamespaces = noNamespaces;
-  usedHeaders: Set<string> | null = null;
   /** Unused if the request may be routed again, because `sideEffects` then keeps this fact across routes. */
   hasServerResponded = false;
   /** Null until a step has run. */
   workflow: Workflow | null = null;
   data: Record<string, unknown> | null = null;
+  /** The values of the slots that all branches share, by their index. */
+  slots: unknown[] | null = null;
   tags: string[] | null = null;
   diagnosis: Diagnosis | null = null;
   /** See rewritten-path.ts. Empty while the path is the one that the client sent. */
   rewrittenPath = '';
-  operations: Operation[] | null = null;
   doneHooks: (() => void)[] | null = null;
 
   /** `sent` is the request as the client sent it. */
@@ -146,14 +132,6 @@ export abstract class SharedStateAccessors {
     return this.shared.routePath;
   }
 
-  get routeCaptures(): RouteCaptures | null {
-    return this.shared.routeCaptures;
-  }
-
-  get routedPath(): string {
-    return this.shared.routedPath;
-  }
-
   get sideEffects(): SideEffects | null {
     return this.shared.sideEffects;
   }
@@ -179,18 +157,6 @@ export abstract class SharedStateAccessors {
     return this.shared.trace;
   }
 
-  get packet(): Packet | null {
-    return this.shared.packet;
-  }
-
-  get failedBranches(): readonly FailedBranch[] {
-    return this.shared.failedBranches;
-  }
-
-  get skippedNamespaces(): readonly string[] {
-    return this.shared.skippedNamespaces;
-  }
-
   get hasServerResponded(): boolean {
     return (this.shared.sideEffects ?? this.shared).hasServerResponded;
   }
@@ -199,31 +165,12 @@ export abstract class SharedStateAccessors {
     (this.shared.sideEffects ?? this.shared).hasServerResponded = true;
   }
 
-  noteHeaderUse(name: string): void {
-    (this.shared.usedHeaders ??= new Set()).add(name);
-  }
-
-  get usedClaims(): readonly Claims[] {
-    return this.shared.usedClaims;
-  }
-
   get login(): LoginState {
     return (this.shared.login ??= new LoginState(this.shared.configuration));
   }
 
   get verifiedClaims(): Claims | null {
     return this.shared.claims;
-  }
-
-  readClaims(): Claims | null {
-    const { claims } = this.shared;
-    if (claims !== null) this.noteClaimsUse(claims);
-    return claims;
-  }
-
-  noteClaimsUse(claims: Claims): void {
-    const { shared } = this;
-    if (!shared.usedClaims.includes(claims)) shared.usedClaims = [...shared.usedClaims, claims];
   }
 
   get sentTarget(): string {
@@ -240,45 +187,5 @@ export abstract class SharedStateAccessors {
 
   set loggedTarget(value: string) {
     this.shared.loggedTarget = value;
-  }
-
-  get consumer(): Consumer | null {
-    return this.shared.consumer;
-  }
-
-  set consumer(value: Consumer | null) {
-    this.shared.consumer = value;
-  }
-
-  get consumerName(): string {
-    return this.shared.consumerName;
-  }
-
-  set consumerName(value: string) {
-    this.shared.consumerName = value;
-  }
-
-  get operationId(): string {
-    return this.shared.operationId;
-  }
-
-  set operationId(value: string) {
-    this.shared.operationId = value;
-  }
-
-  get isLogged(): boolean {
-    return this.shared.isLogged;
-  }
-
-  set isLogged(value: boolean) {
-    this.shared.isLogged = value;
-  }
-
-  get encodeGrpc(): RequestContext['encodeGrpc'] {
-    return this.shared.encodeGrpc;
-  }
-
-  set encodeGrpc(value: RequestContext['encodeGrpc']) {
-    this.shared.encodeGrpc = value;
   }
 }

@@ -3,7 +3,8 @@
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Reader } from './bodies/whole-response.ts';
 import type { Context } from './context.ts';
-import type { FailedBranch, FilterInstance } from './filter.ts';
+import type { FilterInstance } from './filter.ts';
+import type { FailedBranch } from './workflow-slots.ts';
 
 export interface Step extends FilterInstance {
   /** The later nodes of its flow that may use a response after the step has succeeded. */

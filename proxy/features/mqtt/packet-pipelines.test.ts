@@ -13,6 +13,7 @@ import { answerWith } from '#proxy/pipeline/answers.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { packetHooks } from './packet-pipelines.ts';
 import { fixedConfiguration } from '#proxy/pipeline/shared-state.ts';
+import { packetSlot } from '#proxy/pipeline/packet.ts';
 import { packetContext, type PacketFacts } from './packet-request.ts';
 
 const refused = (reason: string) => ({ kind: 'refuse', reason });
@@ -118,7 +119,7 @@ describe('the verdict of a pipeline', () => {
   });
 
   it('applies to the same topic for a shared subscription', async () => {
-    const { subscribe } = scripted((ctx) => (answerWith(ctx, ctx.packet?.topic === 'secret/#' ? 403 : 200), ''));
+    const { subscribe } = scripted((ctx) => (answerWith(ctx, ctx.get(packetSlot)?.topic === 'secret/#' ? 403 : 200), ''));
     expect(await subscribe?.(device(), '$share/all/secret/#', 0)).toEqual(refused('notAuthorized'));
   });
 });

@@ -5,7 +5,7 @@ import { readWhole } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
-import type { Packet } from '#proxy/pipeline/packet.ts';
+import { type Packet, packetOf } from '#proxy/pipeline/packet.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { RareWarning, type Warn } from '#proxy/pipeline/rare-warning.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
@@ -108,7 +108,8 @@ class PacketPipeline {
   }
 
   private finish(ctx: Context, { pipeline, client }: Run, end: FlowEnd | undefined): Verdict {
-    if (ctx.packet?.type === 'Connect' && ctx.packet.username !== '') client.username = ctx.packet.username;
+    const packet = packetOf(ctx);
+    if (packet.type === 'Connect' && packet.username !== '') client.username = packet.username;
     const status = end === 'passed' || end === 'ended' ? statusOf(ctx) : 500;
     let durationMs = 0;
     for (const step of ctx.steps) durationMs += step.durationMs;
@@ -126,13 +127,13 @@ class PacketPipeline {
       ctx.runDoneHooks();
       pipeline.release();
     });
-    if (ctx.packet?.isBanned === true) return { kind: 'refuse', reason: 'banned', disconnect: true };
+    if (packet.isBanned) return { kind: 'refuse', reason: 'banned', disconnect: true };
     if (status < 300) return undefined;
     // After these failures, all that a device can do is retry.
     if (status >= 500 || status < 400 || status === 404 || status === 405 || status === 408) {
       return this.unavailable((ctx.aborted ?? ctx.failure)?.message ?? `the response has status ${status}`);
     }
-    if (status === 401 && ctx.packet?.type === 'Connect') return { kind: 'refuse', reason: 'badCredentials' };
+    if (status === 401 && packet.type === 'Connect') return { kind: 'refuse', reason: 'badCredentials' };
     return { kind: 'refuse', reason: refusals.get(status) ?? 'notAuthorized' };
   }
 

@@ -4,7 +4,7 @@
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Context } from '#proxy/pipeline/context.ts';
-import { escapedForHeader, type Packet } from '#proxy/pipeline/packet.ts';
+import { escapedForHeader, type Packet, packetSlot } from '#proxy/pipeline/packet.ts';
 import { type RoutedConfiguration, SharedState } from '#proxy/pipeline/shared-state.ts';
 import type { Client, CloseReason, Publication } from './broker-types.ts';
 import { tokenOf } from './wire/token.ts';
@@ -36,7 +36,7 @@ export function packetContext(client: Client, facts: PacketFacts, pipeline: Rout
   const { address, port } = peer;
   const origin = { peer: { address, port, localAddress: '', localPort: 0 }, startedAt: performance.now(), inform };
   const ctx = new Context(request, new SharedState(pipeline, origin, address, request));
-  ctx.shared.packet = { type, clientId, username, password, topic, qos, isNamedByClaim, isBanned: false };
+  ctx.set(packetSlot, { type, clientId, username, password, topic, qos, isNamedByClaim, isBanned: false });
   const userProperties = Object.fromEntries(message?.properties?.userProperties ?? []);
   const retain = message?.retain ?? false;
   const commonName = peer.certificate?.commonName ?? '';

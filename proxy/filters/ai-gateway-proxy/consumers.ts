@@ -3,10 +3,11 @@
 
 import { budgetLimits, keyDigest } from '#proxy/common/contract/units/consumers-unit.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
-import { Consumer, ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
+import { Consumer, ConsumerDirectory, consumerSlot } from '#proxy/pipeline/consumer-directory.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { accessRefusal, consumerWithIdentity, consumerWithKey } from '#proxy/toolkit/consumers/identify.ts';
 import type { ConsumerRefusal } from '#proxy/toolkit/consumers/refusals.ts';
+import { consumerNameSlot } from '#proxy/pipeline/record-slots.ts';
 import { matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 import { ApiError } from './formats/apis.ts';
 import type { AiGatewaySpec } from './schema.ts';
@@ -32,10 +33,11 @@ export class Consumers {
   /** Null if everyone may call. Throws ApiError. */
   identify(ctx: RequestContext, request: PipelineRequest): Consumer | null {
     if (this.directories.length === 0) return null;
-    const found = ctx.consumer?.directory === this.shared ? ctx.consumer : this.find(request);
+const admitted = ctx.get(consumerSlot);
+    const found = admitted?.directory === this.shared ? admitted : this.find(request);
     if (!(found instanceof Consumer)) throw found ? toApiError(found) : invalidKey;
     if (found.directory !== this.shared) return found;
-    ctx.consumerName = found.content.name;
+    ctx.set(consumerNameSlot, found.content.name);
     const refusal = accessRefusal(found, this.spec.consumerSelector);
     if (refusal !== null) throw toApiError(refusal);
     return found;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createCacheMemory } from '#proxy/toolkit/cache/store/memory.ts';
-import { CacheOffer } from '#proxy/toolkit/cache/offer.ts';
+import { cacheOfferSlot } from '#proxy/toolkit/cache/offer.ts';
 import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { FilterBench } from '#test/support/harness/filter-run.ts';
@@ -15,7 +15,7 @@ describe('Cache', () => {
     const deps = Object.assign(new TestDeps(cache), { cache: new CacheStore(createCacheMemory(2 ** 20), 0) });
     const { end, response, ctx } = new FilterBench(cache, { memoryCache: { expiration: '1m' } }, deps).send();
     const [stable, canary] = [poolCalled('stable'), poolCalled('canary')];
-    const offer = ctx.cacheOffer instanceof CacheOffer ? ctx.cacheOffer : null;
+    const offer = ctx.get(cacheOfferSlot);
     const offered = offer?.cacheOf(stable, false);
     expect([end, response, offered?.policy.expiration]).toEqual(['passed', null, 60_000]);
     expect(offer?.cacheOf(stable, false)).toBe(offered);

@@ -2,7 +2,7 @@
 // The lookup happens at the pool, so all filters in between run for hits too. Responses are cached separately for each
 // pool.
 
-import { CacheOffer } from '#proxy/toolkit/cache/offer.ts';
+import { CacheOffer, cacheOfferSlot } from '#proxy/toolkit/cache/offer.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { cacheSchema } from './schema.ts';
 
@@ -13,7 +13,7 @@ export const cache = defineFilter({
     return {
       caches: true,
       handle(ctx) {
-        ctx.cacheOffer = offer;
+        ctx.set(cacheOfferSlot, offer);
         return '';
       },
     };

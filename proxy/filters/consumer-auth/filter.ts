@@ -4,7 +4,7 @@
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { rejection, rejectWithProblem } from '#proxy/pipeline/answers.ts';
-import { Consumer, type ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
+import { Consumer, type ConsumerDirectory, consumerSlot } from '#proxy/pipeline/consumer-directory.ts';
 import {
   defineFilter,
   type FilterInstance,
@@ -18,6 +18,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { accessRefusal, consumerWithIdentity, consumerWithKey } from '#proxy/toolkit/consumers/identify.ts';
 import { PlanLimits } from '#proxy/toolkit/consumers/plan-limits.ts';
+import { consumerNameSlot } from '#proxy/pipeline/record-slots.ts';
 import {
   type ConsumerRefusal,
   isUsedUp,
@@ -68,7 +69,7 @@ class ConsumerAuth implements FilterInstance<Result> {
     const consumer = this.identify(ctx, request);
     if (allowPreflights && isPreflight(request)) return '';
     if (!(consumer instanceof Consumer)) return this.refuse(ctx, consumer);
-    ctx.consumerName = consumer.content.name;
+    ctx.set(consumerNameSlot, consumer.content.name);
     const refusal = accessRefusal(consumer, consumerSelector) ?? this.limits.admit(ctx, consumer);
     return refusal === refusals.unknownQuota ? this.awaitTotals(ctx, consumer) : this.conclude(ctx, consumer, refusal);
   }
@@ -83,7 +84,8 @@ class ConsumerAuth implements FilterInstance<Result> {
    */
   private identify(ctx: RequestContext, request: PipelineRequest): Consumer | ConsumerRefusal {
     // An outer filter of the same namespace may already have removed the key.
-    const earlier = ctx.consumer?.directory === this.directory && this.places.length > 0 ? ctx.consumer : undefined;
+const admitted = ctx.get(consumerSlot);
+    const earlier = admitted?.directory === this.directory && this.places.length > 0 ? admitted : undefined;
     let found: Consumer | ConsumerRefusal | undefined = earlier;
     let otherwise = refusals.missingKey;
     for (const place of this.places) {

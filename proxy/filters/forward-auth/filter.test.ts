@@ -6,7 +6,7 @@ import { answerLimits, tooManyFieldsMessage } from '#proxy/protocols/http/limits
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import type { Variables } from '#proxy/toolkit/variables/variables.ts';
+import { variablesSlot } from '#proxy/toolkit/variables/variables.ts';
 import {
   buildPipeline,
   nodesOf,
@@ -134,7 +134,7 @@ describe('ForwardAuth', () => {
   it('sets variables for later filters behind a rewrite, and shares no verdict between hosts', () => {
     const { run, asked } = setUp({ variables: { user: 'ada' }, cache: { key: 'all', durations: { any: '1m' } } });
     const [ctx] = ['one.test', 'one.test', 'two.test'].map((host) => run(rewritten('/app/a', '/a', host)));
-    expect([(ctx?.variables as Variables | undefined)?.get('user'), asked.length]).toEqual(['ada', 2]);
+    expect([ctx?.get(variablesSlot)?.get('user'), asked.length]).toEqual(['ada', 2]);
   });
 
   it('sets variables before it redirects', () => {

@@ -15,6 +15,7 @@ import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
 import { compileText } from '#proxy/toolkit/variables/text.ts';
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
+import { usedClaimsSlot } from '#proxy/pipeline/claims.ts';
 import type { ForwardAuthSpec } from './schema.ts';
 import { verdictBytes, verdictCacheKey } from './verdict-memory.ts';
 
@@ -54,7 +55,7 @@ export class VerdictCache {
     // `$uri` in the key is only one interpretation of an ambiguous path.
     const path = rawPathOf(variables.request.target);
     const spelling = isAmbiguous(path) ? path : '';
-    const user = [...this.credentialsIn(headers), ...variables.ctx.usedClaims.map(({ cacheKey }) => cacheKey)];
+    const user = [...this.credentialsIn(headers), ...variables.ctx.get(usedClaimsSlot).map(({ cacheKey }) => cacheKey)];
     return digest([this.salt, session, variables.authority, spelling, method, target, user]);
   }
 

@@ -7,6 +7,7 @@ import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { grpcEncoderSlot } from '#proxy/pipeline/grpc-encoder.ts';
 import { grpcWebSchema } from './schema.ts';
 
 const webType = /^application\/grpc-web(-text)?(\+[\w.-]+)?\s*(?:;|$)/i;
@@ -27,7 +28,7 @@ export const grpcWeb = defineFilter({
       request.headers.set('Content-Type', `application/grpc${codec.toLowerCase()}`);
       request.headers.delete('x-grpc-web');
       // V8 would allocate an assigned arrow function in the old generation, where it keeps the request alive.
-      ctx.encodeGrpc = encodeResponse.bind(null, { isText, codec });
+      ctx.set(grpcEncoderSlot, encodeResponse.bind(null, { isText, codec }));
       return '';
     },
   }),

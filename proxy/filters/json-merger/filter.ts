@@ -7,11 +7,12 @@ import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import { wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
-import { defineFilter, type FailedBranch, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { defineFilter, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
 import { answerFailedCall, inheritCaching, jsonTextOf, statusAfter } from '#proxy/toolkit/steps/combining.ts';
+import { type FailedBranch, failedBranchesSlot, skippedNamespacesSlot } from '#proxy/pipeline/workflow-slots.ts';
 import { jsonMergerSchema, type PartSpec } from './schema.ts';
 import { compileShape, insertedInto, isObject, merged } from './values.ts';
 
@@ -75,14 +76,14 @@ export const jsonMerger = defineFilter({
 async function read(ctx: RequestContext, namespace: string, parts: readonly string[]): Promise<Reading> {
   // The response of a finished step is used although its branch has failed, if the unfinished steps only fetch other
   // parts. Any other unfinished step may have been a permission check for this response.
-  const branch = ctx.failedBranches.find(
+  const branch = ctx.get(failedBranchesSlot).find(
     ({ namespaces, unfinished }) =>
       namespaces.includes(namespace) && unfinished.some((name) => name === namespace || !parts.includes(name)),
   );
   if (branch?.step) return new Failure('did not finish', branch.step.status, branch.step);
   const response = ctx.responses.get(namespace);
   if (response === undefined)
-    return branch === undefined && ctx.skippedNamespaces.includes(namespace) ? null : new Failure('gave no response');
+    return branch === undefined && ctx.get(skippedNamespacesSlot).includes(namespace) ? null : new Failure('gave no response');
   const { status, headers, isAccepted = false } = response;
   if (!isAccepted && (status < 200 || status > 299)) return new Failure(`answered ${status}`, statusAfter(status));
   if (branch !== undefined) return new Failure('did not finish');

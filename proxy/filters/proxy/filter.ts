@@ -1,6 +1,6 @@
 // Proxy: sends the request to a server of the first matching pool.
 
-import { CacheOffer } from '#proxy/toolkit/cache/offer.ts';
+import { cacheOfferSlot } from '#proxy/toolkit/cache/offer.ts';
 import { PoolCache } from '#proxy/toolkit/cache/pool-cache.ts';
 import { cacheStoreOf } from '#proxy/toolkit/cache/store/store.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -102,7 +102,8 @@ class ProxyFilter implements FilterInstance<PoolResult> {
   }
 }
 
-function withOfferedCache(pool: ProxyPool, { cacheOffer, namespace }: RequestContext): ProxyPool {
-  if (!(cacheOffer instanceof CacheOffer) || pool.cache !== undefined || namespace !== defaultNamespace) return pool;
+function withOfferedCache(pool: ProxyPool, ctx: RequestContext): ProxyPool {
+  const cacheOffer = ctx.get(cacheOfferSlot);
+  if (cacheOffer === null || pool.cache !== undefined || ctx.namespace !== defaultNamespace) return pool;
   return { ...pool, cache: cacheOffer.cacheOf(pool.upstream, pool.compression !== undefined) };
 }

@@ -9,6 +9,7 @@ import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-pa
 import { forHeader, forJson, forMarkup, forPath, forUrl, toBytes } from '#proxy/toolkit/variables/bytes.ts';
 import { compileText, compileUrl } from '#proxy/toolkit/variables/text.ts';
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
+import { isLoggedSlot } from '#proxy/pipeline/record-slots.ts';
 import { replacement, requestEdit, responseEdit, type ResponseEdit } from './headers.ts';
 import type { Run } from './run.ts';
 import type { Action } from './schema.ts';
@@ -37,7 +38,7 @@ export function compileAction(action: Action): Effect {
   if (respond !== undefined) return response(respond);
   if (action.accessLog !== undefined) {
     return ({ variables }) => {
-      variables.ctx.isLogged = action.accessLog === true;
+      variables.ctx.set(isLoggedSlot, action.accessLog === true);
     };
   }
   return action.dropBody === true ? dropBody : () => result;

@@ -3,6 +3,7 @@ import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { device, hooksOf, message } from '#test/support/harness/packet-bench.ts';
 import { fixedConfiguration } from '#proxy/pipeline/shared-state.ts';
 import { packetContext } from '#proxy/features/mqtt/packet-request.ts';
+import { packetSlot } from '#proxy/pipeline/packet.ts';
 import { topicMapper } from './filter.ts';
 
 const route = [
@@ -29,8 +30,8 @@ describe('TopicMapper', () => {
     ['direct', failed],
     ['unknown/tv', failed],
   ])('maps %s', (topic, expected) => {
-    const { packet } = packetContext(device(), { type: 'Publish', topic }, fixedConfiguration);
-    const { result, ctx } = new FilterBench(topicMapper, spec).send('/', {}, (fresh) => (fresh.shared.packet = packet));
+    const packet = packetContext(device(), { type: 'Publish', topic }, fixedConfiguration).get(packetSlot);
+    const { result, ctx } = new FilterBench(topicMapper, spec).send('/', {}, (fresh) => fresh.set(packetSlot, packet));
     expect([result, ctx.data['t'], ctx.data['h']]).toEqual(expected);
   });
 

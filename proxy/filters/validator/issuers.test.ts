@@ -4,6 +4,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { consumerWithIdentity } from '#proxy/toolkit/consumers/identify.ts';
 import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { packetSlot } from '#proxy/pipeline/packet.ts';
 import { validator } from './filter.ts';
 
 const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
@@ -55,7 +56,7 @@ describe('several issuers', () => {
     const outcomeOf = (one: FilterBench) => {
       const token = () => bearer('a', { iss: 'a', aud: 'shop' });
       const { request } = one.send('/', token()).ctx;
-      const mqtt = one.send('/', token(), (ctx) => (ctx.shared.packet = packet));
+      const mqtt = one.send('/', token(), (ctx) => ctx.set(packetSlot, packet));
       return { consumer: request && consumerWithIdentity([directory], request, 'sub'), mqtt: mqtt.result };
     };
     expect(outcomeOf(bench)).toEqual({ consumer: expect.objectContaining({ status: 403 }), mqtt: 'invalid' });

@@ -6,6 +6,7 @@ import { cookiesOf } from '#proxy/protocols/exchange/cookies.ts';
 import { dropOtherSpellings, keepCookie } from '#proxy/protocols/exchange/copies.ts';
 import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { encodedPayload } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import { packetSlot } from '#proxy/pipeline/packet.ts';
 import { credentialsOf, headerValueOf } from './credentials.ts';
 import { hasSeveralIssuers, type JwtSpec, type TokenSpec } from './jwt-schema.ts';
 import type { OAuth2Spec } from './oauth2-schema.ts';
@@ -51,7 +52,7 @@ class Tokens {
     if (token === null || token === '') return this.missing;
     const verdict = (checked: ValidToken | TokenFault): Refusal | null => {
       if (typeof checked === 'string') return this.refusalOf(checked);
-      if (this.ambiguousName !== null && ctx.packet?.isNamedByClaim === true) return this.ambiguousName;
+      if (this.ambiguousName !== null && ctx.get(packetSlot)?.isNamedByClaim === true) return this.ambiguousName;
       request.verifiedToken = token;
       request.hasSeveralIssuers = this.ambiguousName !== null;
       const refusal = accept(checked);

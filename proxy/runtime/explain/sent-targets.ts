@@ -9,7 +9,8 @@ import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite
 import { aiGatewayProxySchema } from '#proxy/filters/ai-gateway-proxy/schema.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { compileBranchPath } from '#proxy/pipeline/branch-path.ts';
-import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
+import { anyPath } from '#proxy/pipeline/shared-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { laterRewrite } from '#proxy/router/apply.ts';
@@ -137,7 +138,7 @@ function branchTarget({ match }: Walk, template: string, target: Prediction): Pr
   if (typeof target !== 'string') return target;
   const request = { target };
   // The function reads nothing else of its context.
-  compileBranchPath(template)({ request, routePath: match.path, routedPath: match.text } as unknown as Context);
+  compileBranchPath(template)({ request, shared: { routePath: match.path ?? anyPath, routedPath: match.text } });
   return request.target;
 }
 

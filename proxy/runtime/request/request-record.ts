@@ -10,6 +10,7 @@ import type { RecordedPath, RequestRecord } from '#proxy/telemetry/metrics/recor
 import { withRemedy } from './remedies.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
+import { consumerNameSlot, isLoggedSlot, operationIdSlot, operationsSlot } from '#proxy/pipeline/record-slots.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 
@@ -87,12 +88,12 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     bytesOut: outcome.bytesOut,
     traces: ctx?.traces ?? noTraces,
     tags: ctx?.shared.tags ?? noTags,
-    consumer: ctx?.consumerName,
+    consumer: ctx?.get(consumerNameSlot),
     user: ctx?.shared.login?.loggedUser,
-    operationId: ctx?.operationId,
-    operations: ctx?.shared.operations ?? null,
+    operationId: ctx?.get(operationIdSlot),
+    operations: ctx?.get(operationsSlot) ?? null,
     counted: run.counted,
-    isLogged: ctx?.isLogged ?? true,
+    isLogged: ctx?.get(isLoggedSlot) ?? true,
     upstreams: ctx?.upstreamNotes ?? noNotes,
   };
   const refusal = run.refusal === null ? null : { code: run.refusal, detail: run.refusalDetail };

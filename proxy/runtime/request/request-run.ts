@@ -36,6 +36,7 @@ import type { EarlyCount, OpenRequest } from '#proxy/telemetry/metrics/open-requ
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import type { PoolHandle, Upstream } from '#proxy/upstream/upstream.ts';
+import { grpcEncoderSlot } from '#proxy/pipeline/grpc-encoder.ts';
 import { IncomingCall } from './incoming-call.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
@@ -471,7 +472,7 @@ export class RequestRun implements OpenRequest {
   /** The content type alone is not enough: a GET must not turn a 404 into a 200 that may be cached. */
   get isGrpcCall(): boolean {
     const { head, version } = this.exchange;
-    if (this.ctx?.encodeGrpc) return true;
+    if (this.ctx?.get(grpcEncoderSlot)) return true;
     return (version === '2' || version === '3') && head.method === 'POST' && isGrpc(head.headers);
   }
 

@@ -368,3 +368,14 @@ describe('a swap', () => {
     expect(world.send().answer?.status).toBe(503);
   });
 });
+
+it('gives filters the logged ID and the start time of a request', () => {
+  let seen: unknown[] = [];
+  const world = new RequestWorld({
+    requestIds: true,
+    scripts: { main: (ctx) => ((seen = [ctx.requestId, ctx.startedAt]), answer(200)(ctx)) },
+  });
+  const exchange = world.send();
+  expect(seen).toEqual([world.record.requestId, exchange.startedAt]);
+  expect(world.record.requestId).not.toBe('');
+});

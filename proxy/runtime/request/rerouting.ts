@@ -13,7 +13,8 @@ import { SideEffects } from '#proxy/pipeline/side-effects.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
+import { variablesOf, variablesSlot } from '#proxy/toolkit/variables/variables.ts';
+import { consumerNameSlot } from '#proxy/pipeline/record-slots.ts';
 import { RestorableBody } from './restorable-body.ts';
 
 /** The part of a RequestRun that is reset for another route. */
@@ -130,7 +131,7 @@ export class Rerouting {
     ctx.traces.push(...former.traces);
     for (const hook of sideEffects.responseHooks) ctx.onResponse(hook);
     ctx.upstreamNotes = former.upstreamNotes;
-    ctx.consumerName = former.consumerName;
+    ctx.set(consumerNameSlot, former.get(consumerNameSlot));
     ctx.shared.workflow = former.shared.workflow;
     ctx.shared.workflow?.continueIn(ctx);
     ctx.loggedTarget = former.loggedTarget;
@@ -139,7 +140,7 @@ export class Rerouting {
     // The request has only passed the filters of a listener, so no rule has rewritten it.
     if (rule === '') return;
     ctx.shared.rewrittenPath = former.shared.rewrittenPath;
-    if (isSameRule && former.variables instanceof Variables) ctx.variables = former.variables.continuedIn(ctx, request);
+    if (isSameRule) ctx.set(variablesSlot, former.get(variablesSlot)?.continuedIn(ctx, request) ?? null);
     variablesOf(ctx, request).set('easegress_rerouted', isSameRule ? 'same' : 'other');
   }
 }

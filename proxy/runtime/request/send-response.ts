@@ -9,6 +9,7 @@ import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { GrpcStatus } from './grpc-status.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
+import { grpcEncoderSlot } from '#proxy/pipeline/grpc-encoder.ts';
 import { renderErrorPage, type RoutedRequest } from './error-page.ts';
 import type { GrpcDeadline } from './grpc-deadline.ts';
 import type { OpenTunnel } from './tunnels.ts';
@@ -79,7 +80,7 @@ function handToExchange(run: RespondingRequest, response: PipelineResponse): voi
   else body = run.deadline?.wrap(body) ?? body;
   if (run.isGrpcCall) run.grpcStatus = new GrpcStatus(head.headers, body);
   body &&= run.grpcStatus ?? body;
-  body = run.ctx?.encodeGrpc?.(head.headers, body) ?? body;
+  body = run.ctx?.get(grpcEncoderSlot)?.(head.headers, body) ?? body;
   run.tunnel?.onResponse?.(head.status, body);
   run.exchange.respond(head, body);
 }

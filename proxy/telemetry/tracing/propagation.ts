@@ -3,7 +3,7 @@
 
 import type { HeaderFormat } from '#proxy/common/contract/units/tracing.ts';
 import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
-import { readTraceparent } from '#proxy/pipeline/trace-context.ts';
+import { readTraceparent } from './trace-context.ts';
 
 /** Sets of formats are sums of these bits. */
 export const formatBits = { 'trace-context': 1, b3: 2, 'b3-multi': 4 } as const satisfies Record<HeaderFormat, number>;

@@ -3,8 +3,11 @@
 import type { MemoryCacheSpec } from './schema.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { PoolHandle } from '#proxy/upstream/upstream.ts';
+import { branchSlot } from '#proxy/pipeline/slot.ts';
 import { PoolCache } from './pool-cache.ts';
 import { type CacheStore, cacheStoreOf } from './store/store.ts';
+
+export const cacheOfferSlot = branchSlot<CacheOffer | null>(null);
 
 export class CacheOffer {
   private readonly spec: MemoryCacheSpec;

@@ -3,7 +3,7 @@
 
 import type { LedgerTopic, Period } from '#proxy/common/contract/reports/budgets.ts';
 import type { PlanContent } from '#proxy/common/contract/units/consumers-unit.ts';
-import type { Consumer } from '#proxy/pipeline/consumer-directory.ts';
+import { type Consumer, consumerSlot } from '#proxy/pipeline/consumer-directory.ts';
 import { privateCounters } from '#proxy/common/process/counter-lease.ts';
 import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { type BudgetRefusal, BudgetTable } from '#proxy/limits/usage/budget-table.ts';
@@ -61,8 +61,8 @@ export class PlanLimits {
 
   /** Null if the request is admitted. It is counted once, however many filters and routes admit it. */
   admit(ctx: RequestContext, consumer: Consumer): ConsumerRefusal | null {
-    if (ctx.sideEffects?.countedConsumers.has(consumer) === true) ctx.consumer = consumer;
-    if (ctx.consumer === consumer) return null;
+    if (ctx.sideEffects?.countedConsumers.has(consumer) === true) ctx.set(consumerSlot, consumer);
+    if (ctx.get(consumerSlot) === consumer) return null;
     const plan = this.planOf(consumer);
     if (plan === undefined) return refusals.noPlan;
     const { budgets } = this;
@@ -79,7 +79,7 @@ export class PlanLimits {
       ctx.onResponse(({ headers }) => rate.headers.append(headers, { remaining: 0, resetMs }));
       return new ConsumerRefusal(429, 'rate_limited', 'you send requests faster than your plan allows', resetMs);
     }
-    ctx.consumer = consumer;
+    ctx.set(consumerSlot, consumer);
     ctx.sideEffects?.countedConsumers.add(consumer);
     if (settle === undefined) return null;
     // The headers describe the limit that the client will reach first.

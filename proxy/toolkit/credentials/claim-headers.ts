@@ -1,7 +1,7 @@
 // Hands the claims of a verified token to the rest of the request: to later filters, to servers in the headers that
 // `claimHeaders` names, and to the access log if `logUser` names a claim.
 
-import type { Claims } from '#proxy/pipeline/claims.ts';
+import { type Claims, noteClaimsUse } from '#proxy/pipeline/claims.ts';
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { dropOtherSpellings } from '#proxy/protocols/exchange/copies.ts';
 import { claimAt } from './jwt/claims.ts';
@@ -49,7 +49,7 @@ export class ClaimHeaders {
     ctx.setClaims(claims);
     this.logUser(ctx, claims);
     if (this.entries.length === 0) return;
-    ctx.noteClaimsUse(claims);
+    noteClaimsUse(ctx, claims);
     this.removeFrom(request);
     for (const { name, claim, value } of lines ?? this.linesOf(claims)) {
       if (value === null) ctx.addTag(`the claim ${claim} is not a valid header value, so ${name} is not sent`);

@@ -6,6 +6,7 @@ import { answerWith } from '#proxy/pipeline/answers.ts';
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { packetSlot } from '#proxy/pipeline/packet.ts';
 
 export interface RefusalPage {
   /** A fixed sentence for the user. */
@@ -23,7 +24,7 @@ export function rejectWithPage(
   page: RefusalPage,
   headers = new HeaderList(),
 ): void {
-  const hasPage = ctx.request !== null && ctx.packet === null && isNavigation(ctx.request) && asksForHtml(ctx.request);
+  const hasPage = ctx.request !== null && ctx.get(packetSlot) === null && isNavigation(ctx.request) && asksForHtml(ctx.request);
   headers.set('Cache-Control', 'no-store');
   if (hasPage) headers.set('Content-Type', 'text/html; charset=utf-8');
   answerWith(ctx, error.status, hasPage ? render(page, error.status, ctx.requestId) : '', headers);

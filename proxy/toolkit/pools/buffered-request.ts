@@ -7,6 +7,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { BodyBuffer } from '#proxy/upstream/buffering/body-space.ts';
 import { BodyCollector, isComplete } from '#proxy/upstream/buffering/collector.ts';
+import { grpcEncoderSlot } from '#proxy/pipeline/grpc-encoder.ts';
 import { failCall, type PoolResult } from './pool-call.ts';
 
 /** `send` must end the node through the token of `ctx.defer()`, as a PoolCall does. */
@@ -44,6 +45,6 @@ export function sendBuffered(
 }
 
 /** The client of an upgrade or a gRPC call may wait for the server before it ends its body. */
-function isBidirectional({ encodeGrpc }: RequestContext, { tunnel, version, headers }: PipelineRequest): boolean {
-  return tunnel !== null || encodeGrpc !== null || ((version === '2' || version === '3') && isGrpc(headers));
+function isBidirectional(ctx: RequestContext, { tunnel, version, headers }: PipelineRequest): boolean {
+  return tunnel !== null || ctx.get(grpcEncoderSlot) !== null || ((version === '2' || version === '3') && isGrpc(headers));
 }

@@ -29,6 +29,7 @@ import { ClientFault } from '#proxy/toolkit/template/http/template-http.ts';
 import { hostOf } from '#proxy/toolkit/template/http/template-run.ts';
 import { beginRun, withMemory } from '#proxy/toolkit/template/limits.ts';
 import { ValueFault } from '#proxy/toolkit/template/strict.ts';
+import { noteHeaderUse, skippedNamespacesSlot, usedHeadersSlot } from '#proxy/pipeline/workflow-slots.ts';
 import { type CallOutcome, type Cancel, failedCall, type OnOutcome, startCall } from './call.ts';
 import { answerFailedCall, keepPersonal, statusAfter } from './combining.ts';
 import { Loop } from './loop.ts';
@@ -90,14 +91,14 @@ export class StepNode implements Step {
   }
 
   handle(ctx: Context): HandleResult {
-    ctx.onResponse(({ headers }) => keepPersonal(headers, ctx.shared.usedHeaders));
+    ctx.onResponse(({ headers }) => keepPersonal(headers, ctx.get(usedHeadersSlot)));
     const { condition } = this.template;
     if (condition === null) return this.begin(ctx);
     return this.conditionBodies.read(ctx, (bodies) => {
       const holds = this.evaluate(ctx, bodies, condition);
       if (holds instanceof StepFieldError) return this.failToBuild(ctx, holds);
       if (holds) return this.begin(ctx);
-      ctx.shared.skippedNamespaces = [...ctx.skippedNamespaces, ctx.namespace];
+      ctx.set(skippedNamespacesSlot, [...ctx.get(skippedNamespacesSlot), ctx.namespace]);
       return this.notices.withoutCall(ctx, 'skipped');
     });
   }
@@ -227,7 +228,7 @@ export class StepNode implements Step {
     const reused = this.reusedFor(ctx);
     const { each } = parts.node;
     const client = reused === null ? ctx.requests.get(defaultNamespace) : undefined;
-    for (const name of this.copyHeaders) if (client?.headers.has(name) === true) ctx.noteHeaderUse(name);
+    for (const name of this.copyHeaders) if (client?.headers.has(name) === true) noteHeaderUse(ctx, name);
     const done = (outcome: CallOutcome, index: number | null = null): void => {
       const { body } = outcome.response;
       if (ctx.aborted !== null) body?.cancel(ctx.aborted);

@@ -33,7 +33,7 @@ function data(): object {
   const headers = HeaderList.of(...fields.map((field) => field.split(': ', 2) as [string, string]));
   const request = testRequest(target, { method, headers, authority: headers.get('host') ?? '' });
   const peer = { address: '192.0.2.1', port: 4711, localAddress: '192.0.2.2', localPort: 8443 };
-  const req = new RequestObject(request, null, { peer, sentTarget: target });
+  const req = new RequestObject(request, null, { peer, sentTarget: target, get: ({ initial }) => initial, set() {} });
   return { data: parseJson(json), exact: parseJsonBody(json), req, none: null };
 }
 

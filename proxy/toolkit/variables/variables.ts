@@ -5,6 +5,7 @@ import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/p
 import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
 import { plainPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { branchSlot } from '#proxy/pipeline/slot.ts';
 import { unescapeBytes } from './bytes.ts';
 
 const noGroups: readonly string[] = [];
@@ -91,10 +92,12 @@ function nginxPathOf(target: string): string {
   return normalPath(decoded) ?? normalPath(decoded.replaceAll(/\/\.\.(?=\/|$)/g, '/')) ?? '/';
 }
 
+export const variablesSlot = branchSlot<Variables | null>(null);
+
 export function variablesOf(ctx: RequestContext, request: PipelineRequest): Variables {
-  const known = ctx.variables;
-  if (known instanceof Variables && known.request === request) return known;
+  const known = ctx.get(variablesSlot);
+  if (known?.request === request) return known;
   const variables = new Variables(ctx, request);
-  ctx.variables = variables;
+  ctx.set(variablesSlot, variables);
   return variables;
 }

@@ -12,11 +12,11 @@ import { serviceRegistrySchema } from '#operator/features/registries/resources/s
 import { createApiClient } from '#operator/kubernetes/client/client.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
-import { silentLog } from '#proxy/common/process/log.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { createClient } from '#proxy/features/mqtt/redis/client.ts';
 import { collectorClient } from '#proxy/telemetry/otlp/collector-client.ts';
 import { Connections } from '#proxy/toolkit/kafka/connections.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import { listen } from '#test/support/ports.ts';
 
 // Two spellings of the server's address, which a client's socket can distinguish.
@@ -95,7 +95,7 @@ describe('a client with a session', () => {
 
   function watchRegistry(authority: string, onFailure: () => void): void {
     const driver = { watch: session, read: session };
-    const watcher = new RegistryWatcher({ ...accessTo(authority), driver, log: silentLog, onInstances() {}, onFailure });
+    const watcher = new RegistryWatcher({ ...accessTo(authority), driver, log: watchedLog(), onInstances() {}, onFailure });
     watcher.want(new Set(['orders']));
     onTestFinished(() => watcher[Symbol.asyncDispose]());
   }

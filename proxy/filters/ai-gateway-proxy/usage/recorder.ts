@@ -4,6 +4,7 @@ import { usageCell, usageCells, usageHistograms, type UsageRow } from '#proxy/co
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { observe } from '#proxy/common/process/metrics/cell-histogram.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { noteOperation } from '#proxy/pipeline/record-slots.ts';
 import { tokenKinds } from '../formats/tokens.ts';
 import type { Target } from '../providers/models.ts';
 import type { AiGatewaySpec } from '../schema.ts';
@@ -37,7 +38,7 @@ export function createRecorder(spec: AiGatewaySpec, scope: FilterScope): UsageRe
       durationMs: performance.now() - ctx.startedAt,
       firstTokenMs: attempt === null || attempt.firstTokenAt === 0 ? null : attempt.firstTokenAt - ctx.startedAt,
     };
-    ctx.noteOperation(operationOf(call, measurements));
+    noteOperation(ctx, operationOf(call, measurements));
     if (rows.size === 0) thread.deps.timer(reportMs, report);
     countCall(cellsOf(call, target, error), error, measurements);
     for (const charge of charges) countCharge(cellsOf(call, charge.target, charge.error), charge);

@@ -1,7 +1,6 @@
 // The data that a template starts with: the messages of its pipeline, the route's parameters, and the token's claims.
 
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
-import { routeParams } from '#proxy/pipeline/route-params.ts';
 import { forbidSharing } from '#proxy/protocols/exchange/no-store.ts';
 import { parseJsonBody } from '../formats/json.ts';
 import { dataFromResponses, responseUse } from '../response-use.ts';
@@ -52,7 +51,7 @@ export class TemplateData extends GoMap {
       case 'claims':
         return (this.claims ??= parseJsonBody(this.readClaims()));
       case 'params':
-        return (this.params ??= routeParams(ctx));
+        return (this.params ??= ctx.routeParams());
       case 'item':
         return this.iteration?.item;
       case 'index':

@@ -10,6 +10,7 @@ import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/p
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { noteHeaderUse } from '#proxy/pipeline/workflow-slots.ts';
 import { mayBeEndless } from '#proxy/protocols/exchange/event-stream.ts';
 import { textOfBytes } from '../bytes.ts';
 import { responseUse } from '../response-use.ts';
@@ -346,7 +347,7 @@ export class ClientFault extends Fault {
   }
 }
 
-type Client = Pick<RequestContext, 'peer' | 'sentTarget'> & Partial<Pick<RequestContext, 'noteHeaderUse'>>;
+type Client = Pick<RequestContext, 'peer' | 'sentTarget' | 'get' | 'set'>;
 
 export class RequestObject extends MessageObject {
   readonly type = '*httpprot.builderRequest';
@@ -362,7 +363,7 @@ export class RequestObject extends MessageObject {
   override headersFor(name: string): HeaderList {
     const { headers, request, client } = this;
     // Requests that a template has built have no HTTP version.
-    if (request.version !== undefined && (name === '*' || headers.has(name))) client.noteHeaderUse?.(name);
+    if (request.version !== undefined && (name === '*' || headers.has(name))) noteHeaderUse(client, name);
     // A header in `cacheKeyHeaders` may have been filled from a response, so reading it counts as reading a response.
     responseUse.isActive ||= request.cacheKeyHeaders?.some((keyed) => name === '*' || keyed === name) === true;
     return headers;

@@ -2,15 +2,15 @@
 
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
-export interface TraceContext {
+interface TraceContext {
   /** 32 hexadecimal digits. */
   readonly traceId: string;
   /** The sender's span ID, 16 hexadecimal digits. */
   readonly parentId: string;
   /** The sender records the trace. */
   readonly sampled: boolean;
-  /** `tracestate`, `` = none. */
-  readonly state: string;
+  /** The sender promises that the trace ID is random, which samplers rely on. */
+  readonly random: boolean;
 }
 
 /** By character code: 1 for a hexadecimal digit in lower case, 3 if it is not zero. */
@@ -19,17 +19,7 @@ const anyNumber = 1;
 const notZero = 3;
 
 /** Returns null unless there is exactly one `traceparent` and it is valid. */
-export function readTraceContext(headers: HeaderList): TraceContext | null {
-  const parent = readTraceparent(headers);
-  if (parent === null) return null;
-  const { traceId, parentId, sampled } = parent;
-  return { traceId, parentId, sampled, state: headers.getAll('tracestate').join(',') };
-}
-
-/** `random`: the sender promises that the trace ID is random, which samplers rely on. */
-export function readTraceparent(
-  headers: HeaderList,
-): (Omit<TraceContext, 'state'> & { readonly random: boolean }) | null {
+export function readTraceparent(headers: HeaderList): TraceContext | null {
   const first = headers.indexOf('traceparent');
   if (first === -1 || headers.indexOf('traceparent', first + 1) !== -1) return null;
   // VERSION-TRACE-PARENT-FLAGS. Later versions may add fields after a dash; version `ff` is invalid.

@@ -1,0 +1,20 @@
+// What single filters add to the record of a request, which feeds the access log, the trace and the console.
+
+import type { Operation } from './request-trace.ts';
+import { requestSlot, type SlotValues } from './slot.ts';
+
+/** Whether the request gets a line in the access log. */
+export const isLoggedSlot = requestSlot(true);
+/** Also set if the consumer's request is refused. */
+export const consumerNameSlot = requestSlot('');
+/** The operation of an OpenAPI document that the request has matched. */
+export const operationIdSlot = requestSlot('');
+export const operationsSlot = requestSlot<readonly Operation[] | null>(null);
+
+const maxOperations = 32;
+
+/** Also works while the response streams, and in an onDone() callback. */
+export function noteOperation(ctx: SlotValues, operation: Operation): void {
+  const operations = ctx.get(operationsSlot) ?? [];
+  if (operations.length < maxOperations) ctx.set(operationsSlot, [...operations, operation]);
+}
