@@ -31,6 +31,7 @@ const services = [...service('app', 1), ...service('spare', 2)];
 const app = { kind: 'Service', name: 'app' };
 const policy = (settings: Mapping, target: Mapping = app, name = 'p') =>
   object('BackendPolicy', name, { targetRefs: [target], ...settings });
+const forBoth = (settings: Mapping) => policy({ ...settings, targetRefs: [app, { ...app, name: 'spare' }] });
 const rules = [hostRule('web', { '/': 'app' })];
 const plain = ingress('web', { rules });
 const ours = (key: string, value: string) =>
@@ -45,7 +46,7 @@ function poolsOf(documents: readonly Mapping[]): unknown[] {
   return compile(objects, { portMode: 'files', ingress: options }).upserts.flatMap(({ unit }): unknown[] => {
     if (unit.kind === 'pipeline') return JSON.stringify(unit.content).match(/"minLength":\d+/g) ?? [];
     if (unit.kind !== 'upstream') return [];
-    return [{ protocol: 'http1', endpointScheme: 'http', ...unit.content, title: '', routeBackend: '', tls: null }];
+    return [{ protocol: 'http1', endpointScheme: 'http', ...unit.content, title: '', endpoints: '', routeBackend: '', tls: null }];
   });
 }
 
@@ -74,11 +75,11 @@ describe('a converted Ingress', () => {
     ['no retries', nginx({ 'proxy-next-upstream': 'off' }), []],
     ['retries', nginx({ 'proxy-next-upstream': 'error http_502' }), ['circuitBreaker', 'failureCodes', 'outlierDetection']],
   ])('with %s keeps every setting of its Service, or gets a warning', async (_, source, differing) => {
-    const { warnings } = await convert(source, [policy(values)]);
+    const { warnings } = await convert(source, [forBoth(values)]);
     expect(settingNames.filter((name) => warnings.includes(`\`${name}\` of`))).toEqual(differing);
     const kept = Object.fromEntries(settingNames.flatMap((name) => (differing.includes(name) ? [] : [[name, values[name]]])));
     for (const settings of [kept, { bufferRequests: true }]) {
-      const { before, after } = await convert(source, [policy(settings)]);
+      const { before, after } = await convert(source, [forBoth(settings)]);
       expect(before).not.toEqual([]);
       expect(after).toEqual(before);
     }
@@ -106,6 +107,8 @@ describe('a converted Ingress', () => {
     [/^$/, nginx(), ofGateway],
     [/replace `useRouteHost`/, nginx(), withHost],
     [/^$/, plain, withHost],
+    [/loses its timeout/, nginx(), policy({ ...short, standby: values.standby })],
+    [/^$/, nginx(), policy({ standby: values.standby })],
     [/now counts for each route/, twoHosts, policy({ maxConcurrentRequests: 7 })],
   ])('gets warnings that match %s', async (expected, source, one) => {
     expect((await convert(source, [one], '--gateway', 'main')).warnings).toMatch(expected);

@@ -37,9 +37,8 @@ export class ServicePolicies {
 
   /** The changes that give the policies the same effect on a written pool as on the Ingress. Undefined removes a field. */
   poolChanges(): Mapping {
-    const { spec } = this.ingress;
-    const route = spec.nginx?.route;
-    const { defaults, ignored } = ingressPrecedence({ spec, ...(route && { annotated: route.pool, decided: route.decided }) });
+    const route = this.ingress.spec.nginx?.route;
+    const { defaults, ignored } = this.precedence;
     const isSet = (name: SettingName): boolean => this.setting(name).length > 0;
     // The pool's `failureCodes` stay, because the retries of its annotations need them.
     const overridden = defaults.filter((name) => name !== 'failureCodes' && isSet(name));
@@ -58,9 +57,10 @@ export class ServicePolicies {
           .map(({ title }) => `\`${name}\` of ${title} ${text}`),
       );
     const retried = this.ingress.spec.nginx?.route.pool.failureCodes;
-    const hasTls = ({ service }: Mapping): boolean => {
-      // Type-safe because the policy is valid.
-      const port = this.portOf(service as ServiceReference);
+    // Type-safe because the policy is valid.
+    const serviceOf = (standby: Mapping) => standby['service'] as ServiceReference;
+    const hasTls = (standby: Mapping): boolean => {
+      const port = this.portOf(serviceOf(standby));
       return port !== undefined && spokenOf(port).scheme === 'https';
     };
     return [
@@ -84,7 +84,20 @@ export class ServicePolicies {
         `uses TLS, which the Ingress does not verify; ${isPipeline ? 'see `tlsVerify` and `mtls` in the Pipeline' : 'give its Service a BackendTLSPolicy'}`,
         hasTls,
       ),
+      ...about(['standby'], 'loses its timeout; give both Services a `timeout` in a policy, and convert again', (standby) => isPipeline && this.changesTimeoutOf(serviceOf(standby))),
     ];
+  }
+
+  private get precedence(): ReturnType<typeof ingressPrecedence> {
+    const { spec } = this.ingress;
+    const route = spec.nginx?.route;
+    return ingressPrecedence({ spec, ...(route && { annotated: route.pool, decided: route.decided }) });
+  }
+
+  /** A standby gets the pool's own timeout, or the lack of one, so both Services or neither must have it from a policy. */
+  private changesTimeoutOf(standby: ServiceReference): boolean {
+    const both = [this, new ServicePolicies(this.ingress, standby, this.survey)];
+    return !this.precedence.hasOwnTimeout && both.filter((one) => one.setting('timeout').length > 0).length === 1;
   }
 
   private portOf({ name, port }: ServiceReference) {
