@@ -137,7 +137,6 @@ function builtEarlier(namespace: string): Prediction {
 function branchTarget({ match }: Walk, template: string, target: Prediction): Prediction {
   if (typeof target !== 'string') return target;
   const request = { target };
-  // The function reads nothing else of its context.
   compileBranchPath(template)({ request, shared: { routePath: match.path ?? anyPath, routedPath: match.text } });
   return request.target;
 }
