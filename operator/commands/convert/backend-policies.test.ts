@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { compile, readDocument } from '#test/support/extensions.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
+import { settingValues } from '#test/support/fixtures/pool-settings.ts';
 import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
@@ -10,23 +11,7 @@ import { type SettingName, settingNames } from '#operator/resources/backend-poli
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { convertCommand } from './convert.ts';
 
-const values: Record<SettingName, unknown> = {
-  timeout: '7s',
-  connectTimeout: '7s',
-  idleTimeout: '7s',
-  timeLimiter: { timeoutDuration: '7s' },
-  retry: { maxAttempts: 7 },
-  circuitBreaker: {},
-  failureCodes: [507],
-  outlierDetection: {},
-  healthCheck: { uri: '/up' },
-  loadBalance: { policy: 'ipHash' },
-  maxConcurrentRequests: 7,
-  bufferRequests: false,
-  compression: { minLength: 7 },
-  standby: { service: { name: 'spare', port: 80 } },
-};
-
+const values = Object.fromEntries(settingNames.map((name) => [name, settingValues[name][1]]));
 const services = [...service('app', 1), ...service('spare', 2)];
 const app = { kind: 'Service', name: 'app' };
 const policy = (settings: Mapping, target: Mapping = app, name = 'p') =>
@@ -78,7 +63,7 @@ describe('a converted Ingress', () => {
     const { warnings } = await convert(source, [forBoth(values)]);
     expect(settingNames.filter((name) => warnings.includes(`\`${name}\` of`))).toEqual(differing);
     const kept = Object.fromEntries(settingNames.flatMap((name) => (differing.includes(name) ? [] : [[name, values[name]]])));
-    for (const settings of [kept, { bufferRequests: true }]) {
+    for (const settings of [kept, { bufferRequests: false }]) {
       const { before, after } = await convert(source, [forBoth(settings)]);
       expect(before).not.toEqual([]);
       expect(after).toEqual(before);
@@ -107,8 +92,8 @@ describe('a converted Ingress', () => {
     [/^$/, nginx(), ofGateway],
     [/replace `useRouteHost`/, nginx(), withHost],
     [/^$/, plain, withHost],
-    [/loses its timeout/, nginx(), policy({ ...short, standby: values.standby })],
-    [/^$/, nginx(), policy({ standby: values.standby })],
+    [/loses its timeout/, nginx(), policy({ ...short, standby: values['standby'] })],
+    [/^$/, nginx(), policy({ standby: values['standby'] })],
     [/now counts for each route/, twoHosts, policy({ maxConcurrentRequests: 7 })],
   ])('gets warnings that match %s', async (expected, source, one) => {
     expect((await convert(source, [one], '--gateway', 'main')).warnings).toMatch(expected);

@@ -13,57 +13,9 @@ import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { type SettingName, settingNames } from '#operator/resources/backend-policy.ts';
 import { keptInFilter } from '#operator/compile/upstreams/upstreams.ts';
 import { upstreamContent } from '#proxy/common/contract/units/units.ts';
-import type { Pool } from '#proxy/filters/schemas.ts';
+import { poolValues, settingValues } from '#test/support/fixtures/pool-settings.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { knativeIngress, publicRule } from '#test/support/fixtures/knative-manifests.ts';
-
-/** Two values of each setting, which must compile to different units. */
-const values: Record<SettingName, readonly [unknown, unknown]> = {
-  timeout: ['7s', '8s'],
-  connectTimeout: ['7s', '8s'],
-  idleTimeout: ['7s', '8s'],
-  timeLimiter: [{ timeoutDuration: '7s' }, { timeoutDuration: '8s' }],
-  retry: [{ maxAttempts: 7 }, { maxAttempts: 8 }],
-  circuitBreaker: [{ failureRateThreshold: 7 }, { failureRateThreshold: 8 }],
-  failureCodes: [[507], [508]],
-  outlierDetection: [undefined, {}],
-  healthCheck: [{ interval: '7s' }, { interval: '8s' }],
-  loadBalance: [{ policy: 'random' }, { policy: 'ipHash' }],
-  maxConcurrentRequests: [7, 8],
-  bufferRequests: [false, true],
-  compression: [{ minLength: 7 }, { minLength: 8 }],
-  standby: [undefined, { service: { name: 'spare', port: 80 } }],
-};
-
-/** The same for the fields that only pools have. The tests of registries cover the fields that name a registry. */
-const poolValues: Record<
-  Exclude<keyof Pool, SettingName | 'serviceRegistry' | 'serviceName' | 'registries'>,
-  readonly [unknown, unknown]
-> = {
-  servers: [[{ url: 'http://a.test' }], [{ url: 'http://b.test' }]],
-  service: [
-    { name: 'app', port: 80 },
-    { name: 'spare', port: 80 },
-  ],
-  serverTags: [['a'], ['b']],
-  protocol: ['http1', 'http2'],
-  filter: [
-    { policy: 'random', permil: 7 },
-    { policy: 'random', permil: 8 },
-  ],
-  retryPolicy: ['', 'Retry'],
-  circuitBreakerPolicy: ['', 'CircuitBreaker'],
-  rateLimiterPolicy: ['', 'RateLimiter'],
-  timeLimiterPolicy: ['', 'TimeLimiter'],
-  memoryCache: [{ expiration: '7s' }, { expiration: '8s' }],
-  serverMaxBodySize: [7, 8],
-  useEnvProxy: [false, true],
-  serviceScheme: ['http', 'https'],
-  tlsVerify: [false, true],
-  spanName: ['a', 'b'],
-  proxyProtocol: ['v1', 'v2'],
-  setUpstreamHost: [false, true],
-};
 
 const web = (annotations = {}) => ingress('web', { rules: [hostRule('web', { '/': 'app' })] }, { annotations });
 const pool = { service: { name: 'app', port: 80 } };
@@ -105,7 +57,7 @@ function contentsWith(user: Mapping, settings: Mapping): string {
 describe('every setting of a BackendPolicy', () => {
   it.each(dialects)('has an effect on %s', (_name, user, exceptions) => {
     const withoutEffect = settingNames.filter((name) => {
-      const [one, other] = values[name].map((value) =>
+      const [one, other] = settingValues[name].map((value) =>
         contentsWith(user, value === undefined ? {} : { [name]: value }),
       );
       return one === other;
