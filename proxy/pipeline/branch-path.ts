@@ -19,7 +19,13 @@ export function compileBranchPath(template: string): (ctx: RoutedRequest) => voi
     .split(/\$(\d|\{\w+\})/)
     .map((piece, at) => (at % 2 === 0 ? escapeUrl(piece) : piece.replace(/[{}]/g, '')));
   const hasQuery = template.includes('?');
-  return ({ request, shared: { routePath: { regexp }, routedPath } }) => {
+  return ({
+    request,
+    shared: {
+      routePath: { regexp },
+      routedPath,
+    },
+  }) => {
     if (request === null) return;
     const groups = pieces.length === 1 ? [] : (regexp?.groups(routedPath) ?? []);
     const filled = pieces.map((piece, at) => {

@@ -32,11 +32,7 @@ export function packetOf(ctx: RequestContext): Packet {
 }
 
 /** Sets a connecting client's username to its account name, for the rest of this flow and for its connection. */
-export function renameUser(
-  ctx: RequestContext,
-  headers: HeaderList,
-  username: string,
-): void {
+export function renameUser(ctx: RequestContext, headers: HeaderList, username: string): void {
   const packet = ctx.get(packetSlot);
   if (packet?.type !== 'Connect') return;
   packet.username = username;

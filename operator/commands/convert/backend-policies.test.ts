@@ -31,7 +31,17 @@ function poolsOf(documents: readonly Mapping[]): unknown[] {
   return compile(objects, { portMode: 'files', ingress: options }).upserts.flatMap(({ unit }): unknown[] => {
     if (unit.kind === 'pipeline') return JSON.stringify(unit.content).match(/"minLength":\d+/g) ?? [];
     if (unit.kind !== 'upstream') return [];
-    return [{ protocol: 'http1', endpointScheme: 'http', ...unit.content, title: '', endpoints: '', routeBackend: '', tls: null }];
+    return [
+      {
+        protocol: 'http1',
+        endpointScheme: 'http',
+        ...unit.content,
+        title: '',
+        endpoints: '',
+        routeBackend: '',
+        tls: null,
+      },
+    ];
   });
 }
 
@@ -39,7 +49,10 @@ async function convert(source: Mapping, policies: readonly Mapping[], ...flags: 
   const input = manifest(...services, source, ...policies);
   const { out, err } = await runCommand(convertCommand, ['ingress', '-f', '-', ...flags], input);
   return {
-    warnings: err.split('\n').filter((line) => line.includes('BackendPolicy')).join('\n'),
+    warnings: err
+      .split('\n')
+      .filter((line) => line.includes('BackendPolicy'))
+      .join('\n'),
     before: poolsOf([source, ...policies]),
     after: poolsOf([...(loadAll(out) as Mapping[]), ...policies]),
   };
@@ -58,11 +71,17 @@ describe('a converted Ingress', () => {
     ['no buffering', nginx({ 'proxy-request-buffering': 'off' }), []],
     ['affinity', nginx({ affinity: 'cookie' }), []],
     ['no retries', nginx({ 'proxy-next-upstream': 'off' }), []],
-    ['retries', nginx({ 'proxy-next-upstream': 'error http_502' }), ['circuitBreaker', 'failureCodes', 'outlierDetection']],
+    [
+      'retries',
+      nginx({ 'proxy-next-upstream': 'error http_502' }),
+      ['circuitBreaker', 'failureCodes', 'outlierDetection'],
+    ],
   ])('with %s keeps every setting of its Service, or gets a warning', async (_, source, differing) => {
     const { warnings } = await convert(source, [forBoth(values)]);
     expect(settingNames.filter((name) => warnings.includes(`\`${name}\` of`))).toEqual(differing);
-    const kept = Object.fromEntries(settingNames.flatMap((name) => (differing.includes(name) ? [] : [[name, values[name]]])));
+    const kept = Object.fromEntries(
+      settingNames.flatMap((name) => (differing.includes(name) ? [] : [[name, values[name]]])),
+    );
     for (const settings of [kept, { bufferRequests: false }]) {
       const { before, after } = await convert(source, [forBoth(settings)]);
       expect(before).not.toEqual([]);
@@ -74,11 +93,19 @@ describe('a converted Ingress', () => {
   it.each([
     ['for the port', [policy(short, { ...app, sectionName: 'http' })], 7000],
     ['for another port', [policy(short, { ...app, sectionName: 'admin' })], 60_000],
-    ['that the port unsets', [policy(short), policy({ unset: ['timeout'] }, { ...app, sectionName: 'http' }, 'z')], 60_000],
+    [
+      'that the port unsets',
+      [policy(short), policy({ unset: ['timeout'] }, { ...app, sectionName: 'http' }, 'z')],
+      60_000,
+    ],
     ['that a weaker one unsets', [policy({ unset: ['timeout'] }, app, 'z'), policy(short)], 7000],
     ['that is invalid', [policy({ ...short, retry: 5 })], 60_000],
   ])('keeps its timeout under a policy %s', async (_, policies, timeout) => {
-    expect(await convert(nginx(), policies)).toMatchObject({ before: [{ timeout }], after: [{ timeout }], warnings: '' });
+    expect(await convert(nginx(), policies)).toMatchObject({
+      before: [{ timeout }],
+      after: [{ timeout }],
+      warnings: '',
+    });
   });
 
   const twoHosts = ingress('web', { rules: [...rules, hostRule('api', { '/api': 'app' })] });

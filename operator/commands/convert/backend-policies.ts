@@ -24,7 +24,9 @@ export class ServicePolicies {
       survey.backendPolicies.filter(
         ({ namespace, targets }) =>
           namespace === ingress.raw.namespace &&
-          targets.some(({ kind, name, sectionName }) => kind === 'Service' && name === service.name && sectionName === section),
+          targets.some(
+            ({ kind, name, sectionName }) => kind === 'Service' && name === service.name && sectionName === section,
+          ),
       ),
     );
   }
@@ -44,7 +46,8 @@ export class ServicePolicies {
     const overridden = defaults.filter((name) => name !== 'failureCodes' && isSet(name));
     return {
       ...Object.fromEntries(overridden.map((name) => [name, undefined])),
-      ...(ignored.includes('bufferRequests') && isSet('bufferRequests') && { bufferRequests: route?.pool.bufferRequests ?? false }),
+      ...(ignored.includes('bufferRequests') &&
+        isSet('bufferRequests') && { bufferRequests: route?.pool.bufferRequests ?? false }),
     };
   }
 
@@ -84,7 +87,11 @@ export class ServicePolicies {
         `uses TLS, which the Ingress does not verify; ${isPipeline ? 'see `tlsVerify` and `mtls` in the Pipeline' : 'give its Service a BackendTLSPolicy'}`,
         hasTls,
       ),
-      ...about(['standby'], 'loses its timeout; give both Services a `timeout` in a policy, and convert again', (standby) => isPipeline && this.changesTimeoutOf(serviceOf(standby))),
+      ...about(
+        ['standby'],
+        'loses its timeout; give both Services a `timeout` in a policy, and convert again',
+        (standby) => isPipeline && this.changesTimeoutOf(serviceOf(standby)),
+      ),
     ];
   }
 
@@ -114,7 +121,9 @@ export function lostPolicies({ raw }: ReadIngress, { backendPolicies }: Survey, 
     : 'let it target the Gateway, the routes or their Services';
   return backendPolicies.flatMap(({ namespace, title, targets }) => {
     const applies = targets.some(({ kind, name }) =>
-      kind === 'Ingress' ? name === raw.name && namespace === raw.namespace : kind === 'IngressClass' && name === (className ?? name),
+      kind === 'Ingress'
+        ? name === raw.name && namespace === raw.namespace
+        : kind === 'IngressClass' && name === (className ?? name),
     );
     return applies ? `${title} does not follow the Ingress; ${remedy}` : [];
   });
@@ -124,6 +133,8 @@ export function lostPolicies({ raw }: ReadIngress, { backendPolicies }: Survey, 
 export function gainedPolicies({ raw }: ReadIngress, { backendPolicies }: Survey, gateway: string): string[] {
   const parent = gateway.includes('/') ? gateway : `${raw.namespace}/${gateway}`;
   return backendPolicies
-    .filter(({ namespace, targets }) => targets.some(({ kind, name }) => kind === 'Gateway' && `${namespace}/${name}` === parent))
+    .filter(({ namespace, targets }) =>
+      targets.some(({ kind, name }) => kind === 'Gateway' && `${namespace}/${name}` === parent),
+    )
     .map(({ title }) => `${title} of Gateway ${parent} now applies to the Services that the routes name`);
 }

@@ -34,7 +34,10 @@ export class RuleWriter {
   readonly obstacles: string[] = [];
   readonly differences: string[] = [];
   /** By Service and port. `pipelines` is empty if the rules name the Service directly. */
-  readonly backends = new Map<string, { readonly service: string; readonly policies: ServicePolicies; readonly pipelines: Set<string> }>();
+  readonly backends = new Map<
+    string,
+    { readonly service: string; readonly policies: ServicePolicies; readonly pipelines: Set<string> }
+  >();
   private readonly ingress: ReadIngress;
   private readonly survey: Survey;
   private readonly names: Names;
@@ -186,7 +189,11 @@ export class RuleWriter {
     const pipeline =
       route === undefined
         ? { filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ ...pool, ...changes }] }] }
-        : this.nginxPipeline({ ...route, pool: { ...route.pool, ...changes } }, { backend, pool, part: spec.filters?.length === 0 ? undefined : 'rest' }, located);
+        : this.nginxPipeline(
+            { ...route, pool: { ...route.pool, ...changes } },
+            { backend, pool, part: spec.filters?.length === 0 ? undefined : 'rest' },
+            located,
+          );
     const pipelineName = this.nameOf(pipeline, name);
     pipelines.add(pipelineName);
     return [{ group: pipelineKind.group, kind: 'Pipeline', name: pipelineName }];

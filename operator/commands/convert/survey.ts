@@ -72,7 +72,10 @@ export function surveyOf(ingresses: readonly ReadIngress[], objects: readonly Ra
   const services = new Map(objects.filter(({ kind }) => kind === 'Service').map((raw) => [keyOf(raw), raw]));
   return {
     globalFilters: objects.filter(({ kind }) => kind === 'GlobalFilter'),
-    backendPolicies: objects.filter(({ kind }) => kind === 'BackendPolicy').flatMap(readPolicy).toSorted((a, b) => (a.title < b.title ? -1 : 1)),
+    backendPolicies: objects
+      .filter(({ kind }) => kind === 'BackendPolicy')
+      .flatMap(readPolicy)
+      .toSorted((a, b) => (a.title < b.title ? -1 : 1)),
     host,
     service(namespace, name) {
       const raw = services.get(keyOf({ kind: 'Service', namespace, name }));
@@ -86,5 +89,13 @@ function readPolicy(raw: RawObject): ReadPolicy[] {
   const { value } = parseObject(raw, { kinds, portMode: 'files' });
   if (value?.kind !== 'BackendPolicy') return [];
   const { targets, settings, unset } = value.spec;
-  return [{ title: titleOf(raw), namespace: raw.namespace, targets, settings: settings ?? {}, unset: settings === null ? [] : unset }];
+  return [
+    {
+      title: titleOf(raw),
+      namespace: raw.namespace,
+      targets,
+      settings: settings ?? {},
+      unset: settings === null ? [] : unset,
+    },
+  ];
 }

@@ -5,7 +5,7 @@
 //   input ──▶ cell ──▶ cell ──▶ output          an arrow goes from a lower level to a higher one, never back
 //
 // If the new value of a cell is the `same` as the old one, its readers do not run. Cells without readers are removed.
-// compile.ts runs the graph; the other files in this folder define the cells.
+// operator/compile/compile.ts runs the graph. The other folders of compile, the dialects and the features define its steps.
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 

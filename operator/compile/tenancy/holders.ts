@@ -39,7 +39,10 @@ interface Holder {
   readonly member: string;
   /** pending: not recorded yet · reserved: recorded, but without a valid claim · assigned: by an administrator. */
   readonly state: 'held' | 'pending' | 'reserved' | 'assigned';
-  /** The next holder of a reserved name. It may already be served, so it must not wait for a second write. */
+  /**
+   * The claim of another namespace that gets a reserved name when the reservation ends. Its object may already be served,
+   * so the write to the record that ends the reservation must also name the heir.
+   */
   readonly heir?: Holder;
 }
 

@@ -24,7 +24,10 @@ export class FleetReport {
   private readonly owed = new Set<string>();
   /** Endpoints that have, or had, addresses. */
   private readonly reached = new Set<string>();
-  /** The subset of `reached` that a session may still lack. A session has them once it acknowledges a later change. */
+  /**
+   * Endpoints units whose first addresses some proxy may not have received yet. A proxy has the addresses once it has
+   * acknowledged the change that brought them, or a later change.
+   */
   private readonly filled = new Set<string>();
   private active = false;
   private sessionsDirty = false;

@@ -235,7 +235,11 @@ class Client implements ApiClient {
 
   private agent(access: Access, options: AgentOptions): HttpAgent {
     const { proxy = '' } = this.cluster;
-    const proxied = { ...options, lookup: socketLookup(), ...(proxy !== '' && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }) };
+    const proxied = {
+      ...options,
+      lookup: socketLookup(),
+      ...(proxy !== '' && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }),
+    };
     return this.base.protocol === 'http:'
       ? new HttpAgent(proxied)
       : new HttpsAgent({ ...proxied, ...this.tlsOf(access) });

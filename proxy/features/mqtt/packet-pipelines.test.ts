@@ -119,7 +119,9 @@ describe('the verdict of a pipeline', () => {
   });
 
   it('applies to the same topic for a shared subscription', async () => {
-    const { subscribe } = scripted((ctx) => (answerWith(ctx, ctx.get(packetSlot)?.topic === 'secret/#' ? 403 : 200), ''));
+    const { subscribe } = scripted(
+      (ctx) => (answerWith(ctx, ctx.get(packetSlot)?.topic === 'secret/#' ? 403 : 200), ''),
+    );
     expect(await subscribe?.(device(), '$share/all/secret/#', 0)).toEqual(refused('notAuthorized'));
   });
 });

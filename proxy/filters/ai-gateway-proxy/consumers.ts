@@ -33,7 +33,7 @@ export class Consumers {
   /** Null if everyone may call. Throws ApiError. */
   identify(ctx: RequestContext, request: PipelineRequest): Consumer | null {
     if (this.directories.length === 0) return null;
-const admitted = ctx.get(consumerSlot);
+    const admitted = ctx.get(consumerSlot);
     const found = admitted?.directory === this.shared ? admitted : this.find(request);
     if (!(found instanceof Consumer)) throw found ? toApiError(found) : invalidKey;
     if (found.directory !== this.shared) return found;

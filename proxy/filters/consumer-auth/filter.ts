@@ -84,7 +84,7 @@ class ConsumerAuth implements FilterInstance<Result> {
    */
   private identify(ctx: RequestContext, request: PipelineRequest): Consumer | ConsumerRefusal {
     // An outer filter of the same namespace may already have removed the key.
-const admitted = ctx.get(consumerSlot);
+    const admitted = ctx.get(consumerSlot);
     const earlier = admitted?.directory === this.directory && this.places.length > 0 ? admitted : undefined;
     let found: Consumer | ConsumerRefusal | undefined = earlier;
     let otherwise = refusals.missingKey;

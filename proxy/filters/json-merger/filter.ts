@@ -76,14 +76,18 @@ export const jsonMerger = defineFilter({
 async function read(ctx: RequestContext, namespace: string, parts: readonly string[]): Promise<Reading> {
   // The response of a finished step is used although its branch has failed, if the unfinished steps only fetch other
   // parts. Any other unfinished step may have been a permission check for this response.
-  const branch = ctx.get(failedBranchesSlot).find(
-    ({ namespaces, unfinished }) =>
-      namespaces.includes(namespace) && unfinished.some((name) => name === namespace || !parts.includes(name)),
-  );
+  const branch = ctx
+    .get(failedBranchesSlot)
+    .find(
+      ({ namespaces, unfinished }) =>
+        namespaces.includes(namespace) && unfinished.some((name) => name === namespace || !parts.includes(name)),
+    );
   if (branch?.step) return new Failure('did not finish', branch.step.status, branch.step);
   const response = ctx.responses.get(namespace);
   if (response === undefined)
-    return branch === undefined && ctx.get(skippedNamespacesSlot).includes(namespace) ? null : new Failure('gave no response');
+    return branch === undefined && ctx.get(skippedNamespacesSlot).includes(namespace)
+      ? null
+      : new Failure('gave no response');
   const { status, headers, isAccepted = false } = response;
   if (!isAccepted && (status < 200 || status > 299)) return new Failure(`answered ${status}`, statusAfter(status));
   if (branch !== undefined) return new Failure('did not finish');

@@ -53,7 +53,7 @@ export function sendCached(
   if (originalRequest === null) return ctx.upstreamOf(cache.upstream).send(request, client, ctx.waited);
   const known = ctx.namespace === defaultNamespace ? originalRequest : request;
   const facts = new CacheRequest(request, known, originalRequest, cache.policy);
-const admitted = ctx.get(consumerSlot);
+  const admitted = ctx.get(consumerSlot);
   if (admitted !== null) facts.separateByConsumer(admitted.content.name);
   facts.separateByClaims(ctx.get(usedClaimsSlot));
   facts.separateByHeaders(ctx.request?.cacheKeyHeaders, request.headers);

@@ -24,7 +24,8 @@ export function rejectWithPage(
   page: RefusalPage,
   headers = new HeaderList(),
 ): void {
-  const hasPage = ctx.request !== null && ctx.get(packetSlot) === null && isNavigation(ctx.request) && asksForHtml(ctx.request);
+  const hasPage =
+    ctx.request !== null && ctx.get(packetSlot) === null && isNavigation(ctx.request) && asksForHtml(ctx.request);
   headers.set('Cache-Control', 'no-store');
   if (hasPage) headers.set('Content-Type', 'text/html; charset=utf-8');
   answerWith(ctx, error.status, hasPage ? render(page, error.status, ctx.requestId) : '', headers);

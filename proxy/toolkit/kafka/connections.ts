@@ -47,7 +47,8 @@ export class Connections implements Disposable {
     };
     this.pool.on('connecting', ({ connection }) => restrict(connection, targetOf));
     this.pool.on('connect', ({ connection, broker }) =>
- whenMoved(connection.socket, broker, () => void connection.close().catch(() => undefined)));
+      whenMoved(connection.socket, broker, () => void connection.close().catch(() => undefined)),
+    );
   }
 
   /** A connection to `host:port`, and the newest version of the call that both sides know. */

@@ -46,5 +46,7 @@ export function sendBuffered(
 
 /** The client of an upgrade or a gRPC call may wait for the server before it ends its body. */
 function isBidirectional(ctx: RequestContext, { tunnel, version, headers }: PipelineRequest): boolean {
-  return tunnel !== null || ctx.get(grpcEncoderSlot) !== null || ((version === '2' || version === '3') && isGrpc(headers));
+  return (
+    tunnel !== null || ctx.get(grpcEncoderSlot) !== null || ((version === '2' || version === '3') && isGrpc(headers))
+  );
 }

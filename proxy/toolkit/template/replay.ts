@@ -43,6 +43,8 @@ export class Replay {
   static beforeChange(map: object, key: string): void {
     if (current === null) return;
     const former = Object.getOwnPropertyDescriptor(map, key);
-    current.undoSteps.push(() => (former ? Reflect.defineProperty(map, key, former) : Reflect.deleteProperty(map, key)));
+    current.undoSteps.push(() =>
+      former ? Reflect.defineProperty(map, key, former) : Reflect.deleteProperty(map, key),
+    );
   }
 }

@@ -47,8 +47,7 @@ async function serve(server: Server) {
 
 describe('a client that sends requests', () => {
   const http = () => createServer((_, response) => response.end('{}'));
-  const grpc = () =>
-    createHttp2Server((_, response) => response.writeHead(200, { 'grpc-status': '0' }).end());
+  const grpc = () => createHttp2Server((_, response) => response.writeHead(200, { 'grpc-status': '0' }).end());
 
   function ofCollector(url: string) {
     const client = collectorClient({ url, protocol: 'grpc', gzip: false, headers: {} }, 'traces', outbound);
@@ -95,7 +94,13 @@ describe('a client with a session', () => {
 
   function watchRegistry(authority: string, onFailure: () => void): void {
     const driver = { watch: session, read: session };
-    const watcher = new RegistryWatcher({ ...accessTo(authority), driver, log: watchedLog(), onInstances() {}, onFailure });
+    const watcher = new RegistryWatcher({
+      ...accessTo(authority),
+      driver,
+      log: watchedLog(),
+      onInstances() {},
+      onFailure,
+    });
     watcher.want(new Set(['orders']));
     onTestFinished(() => watcher[Symbol.asyncDispose]());
   }
@@ -108,7 +113,10 @@ describe('a client with a session', () => {
   }
 
   function useRedis(address: string): void {
-    createClient({ address, password: 'secret' }, outbound).on('error', () => {}).connect().catch(() => {});
+    createClient({ address, password: 'secret' }, outbound)
+      .on('error', () => {})
+      .connect()
+      .catch(() => {});
   }
 
   function useKafka(address: string): void {

@@ -86,7 +86,13 @@ export function ingressScope(read: Reader, use: IngressBackendUse): BackendScope
 }
 
 /** Which settings of a backend policies may override. `easegress convert` keeps these rules in the pools that it writes. */
-export function ingressPrecedence({ spec, annotated = {}, decided = [] }: Pick<IngressBackendUse, 'spec' | 'annotated' | 'decided'>): Required<Pick<BackendScope, 'defaults' | 'ignored' | 'hasOwnTimeout'>> {
+export function ingressPrecedence({
+  spec,
+  annotated = {},
+  decided = [],
+}: Pick<IngressBackendUse, 'spec' | 'annotated' | 'decided'>): Required<
+  Pick<BackendScope, 'defaults' | 'ignored' | 'hasOwnTimeout'>
+> {
   const defaults: SettingName[] = ['failureCodes'];
   // No annotation can set 0s. That is the default of `backend-protocol: GRPC`.
   const hasOwnTimeout = spec.settings.timeout !== '' || (annotated['timeout'] ?? '0s') !== '0s';

@@ -8,7 +8,10 @@ import { legacyClassAnnotation } from './annotations.ts';
 /** Annotations that decide which requests the Ingress gets, or that protect the other Ingresses of its hosts. */
 const placing = /\/(?:canary|use-regex|rewrite-target|server-alias|server-snippet|auth-tls-.+)$/;
 
-/** First the Ingress's own paths, and then, in case a path is the trigger, all paths of its hosts. */
+/**
+ * Returns two replacements, which the compiler tries in order. The first closes the paths of the Ingress. One of those paths
+ * may itself trigger the bug, so the second only has the path `/` for each host.
+ */
 export function closedIngress({ spec, annotations }: RawObject): ClosedForm[] {
   const rules = mappingsIn(spec['rules']);
   const common = {

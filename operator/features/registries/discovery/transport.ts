@@ -91,7 +91,17 @@ export class Transport {
   private readonly agent = new Agent({ keepAlive: true, maxFreeSockets: 16 });
   private context: SecureContext | undefined;
 
-  constructor({ spec, credentials, turn, allows, tenant, signal, clock = systemClock, lookup, onMoved }: TransportOptions) {
+  constructor({
+    spec,
+    credentials,
+    turn,
+    allows,
+    tenant,
+    signal,
+    clock = systemClock,
+    lookup,
+    onMoved,
+  }: TransportOptions) {
     const written = spec.endpoints[turn % spec.endpoints.length] ?? '';
     const endpoint = registryEndpoint(written);
     if (endpoint === null) throw new TypeError('the schema has let an invalid endpoint pass');

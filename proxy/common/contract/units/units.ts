@@ -411,7 +411,7 @@ export const upstreamContent = z.strictObject({
   /** Per attempt; 0 = none. */
   timeout: ms,
   setUpstreamHost: z.boolean(),
-  /** Bytes of a response body; negative = no limit; 0 = 4 MiB, but none for a gRPC call. */
+  /** The maximum size of a response body in bytes; 0 or negative = no limit. */
   serverMaxBodySize: z.number().int(),
   /** The maximum number of response header fields; absent = 1,000. */
   serverMaxHeaderFields: z.number().int().min(1).optional().meta({ since: 2, protects: true }),

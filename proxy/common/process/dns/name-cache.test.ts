@@ -131,7 +131,11 @@ it.each<[string, (second: number, query: number) => string, number | null]>([
   ['gains an address', () => 'b a', null],
   ['gives its addresses in turn', (_, query) => 'abc'.charAt(query % 3), null],
   ['changes its answer every 15 s', (second) => 'abcd'.charAt((second / 15) % 4), null],
-  ['has shown that it rotates, and then does so slowly', (second) => (second % 600 < 15 ? 'b' : second % 600 < 40 ? 'a' : 'c'), null],
+  [
+    'has shown that it rotates, and then does so slowly',
+    (second) => (second % 600 < 15 ? 'b' : second % 600 < 40 ? 'a' : 'c'),
+    null,
+  ],
   ['has new addresses that rotate', (_, query) => 'bc'.charAt(query % 2), 913],
   ['gives one new answer before DNS fails', (_, query) => (query === 1 ? 'b' : 'fails'), null],
   ['is deleted', () => 'gone', null],
@@ -139,7 +143,8 @@ it.each<[string, (second: number, query: number) => string, number | null]>([
   let [second, queries] = [0, 0];
   const cache = new NameCache((name) => {
     const answer = second === 0 ? 'a' : answerAt(second, ++queries);
-    if (answer === 'gone' || answer === 'fails') return Promise.reject(new LookupError(name, answer, answer === 'gone'));
+    if (answer === 'gone' || answer === 'fails')
+      return Promise.reject(new LookupError(name, answer, answer === 'gone'));
     return Promise.resolve({ addresses: answer.split(' ').map((address) => ({ address, family: 4 })), fullName: name });
   });
   await cache.resolve('web');

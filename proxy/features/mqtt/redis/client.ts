@@ -56,7 +56,10 @@ function dial({ address, tls, ca }: RedisServer, policy: Policy): Socket {
   policy.checkHost(host);
   const options = { host, port: Number(port), lookup: policy.lookup };
   if (tls === true && !ca) trustSystemCas();
-  const socket = tls !== true ? connectPlainly(options) : connectSecurely({ ...options, ...(isIP(host) === 0 && { servername: host }), ...(ca ? { ca } : {}) });
+  const socket =
+    tls !== true
+      ? connectPlainly(options)
+      : connectSecurely({ ...options, ...(isIP(host) === 0 && { servername: host }), ...(ca ? { ca } : {}) });
   whenMoved(socket, options, () => socket.destroy(new Error('its name has moved to another address')));
   return socket;
 }

@@ -229,7 +229,7 @@ export class Ring {
     if (this.index[slot + slotWord.owner] !== 0) Atomics.add(this.control, controlWord.evicted, 1);
   }
 
-  /** 1 for a record in the segment that is emptied next. */
+  /** How many more times the ring can begin a new segment until it evicts the record: 1 if its segment is emptied next. */
   private turnsLeft(slot: number): number {
     const segment = Math.floor((this.index[slot + slotWord.position] as number) / this.segmentUnits);
     const ahead = segment - (this.control[controlWord.current] as number);

@@ -83,7 +83,9 @@ export class FilterTemplate {
   private hostOf(ctx: RequestContext): Host {
     const { scope, compiled } = this;
     const host = hostOf(ctx, scope, (action) =>
-      Replay.once('missing', () => (this.missing ??= new MissingValues(compiled.template.tree, scope)).note(ctx, action)),
+      Replay.once('missing', () =>
+        (this.missing ??= new MissingValues(compiled.template.tree, scope)).note(ctx, action),
+      ),
     );
     // Only caches need to know what depends on a response. A route with a cache has `originalRequest`, but the filters
     // of a listener run before the route is known.
