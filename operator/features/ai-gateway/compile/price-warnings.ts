@@ -35,7 +35,7 @@ export function unpricedTargets(read: Reader, controller: Controller, object: Pl
         const names = price === undefined ? requested.get(model.name) : undefined;
         const fault = names && priceFault(spec, provider, renamed === undefined ? names : [renamed]);
         if (fault === undefined) return [];
-        const message = `${fault}, so consumers with a budget in dollars skip this target, and get another target or 403; set \`price\`, such as \`{ input: 0, output: 0 }\` for your own server`;
+        const message = `${fault}, so consumers with a budget in dollars skip this target, and get another target or 403; set \`price.input\` and \`price.output\` in dollars per million tokens, to 0 only if calls are free`;
         return diagnostic('ModelNotPriced', object, `spec.models[${index}].${field}[${at}]`, message);
       }),
     ),
