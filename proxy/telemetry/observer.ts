@@ -2,7 +2,7 @@
 // access log line. The request path calls it once per request. It costs a few lookups and additions.
 
 import { addToCell, cell, count, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
-import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isEventStream } from '#proxy/protocols/exchange/stream-types.ts';
 import type { AccessLog } from '#proxy/telemetry/access-log/access-log.ts';
 import { keepExemplars } from '#proxy/telemetry/metrics/exemplars.ts';
 import { countError, countFailure } from '#proxy/telemetry/metrics/failures.ts';

@@ -37,7 +37,7 @@ import { RunSlots } from './run-slots.ts';
 import { isUrl, moduleResults, sourceOf, wasmHostSchema, type WasmHostSpec } from './schema.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { isLiveStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isLiveStream } from '#proxy/protocols/exchange/stream-types.ts';
 
 type Result = ResultOf<typeof wasmHostSchema>;
 

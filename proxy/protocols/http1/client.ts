@@ -11,7 +11,7 @@
 import type { OnReadOpts, Socket } from 'node:net';
 import { answerOver } from '#proxy/protocols/exchange/body-size.ts';
 import { type Detail, perhapsTlsPort, ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isEventStream } from '#proxy/protocols/exchange/stream-types.ts';
 import type { ResponseHead, Body } from '#proxy/protocols/exchange/exchange.ts';
 import {
   ClientExchange,

@@ -1,7 +1,7 @@
 // Whether a response may be stored (RFC 9111 3), and in what form. It is stricter than the RFC about private data: cookies
 // count as credentials, and a response that sets a cookie is not stored.
 
-import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isEventStream } from '#proxy/protocols/exchange/stream-types.ts';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import {

@@ -6,7 +6,7 @@ import { encodeOnce } from '#proxy/toolkit/cache/encoded-hits.ts';
 import { notModified } from '#proxy/toolkit/cache/reply.ts';
 import { CompressedBody, hasEncoderFor } from './compressed-body.ts';
 import { compressibleTypes, matchContentTypes } from './content-types.ts';
-import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isEventStream } from '#proxy/protocols/exchange/stream-types.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { adjustValidators, hasChangedCopy } from '#proxy/pipeline/bodies/content-fields.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';

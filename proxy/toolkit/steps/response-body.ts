@@ -7,7 +7,7 @@ import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipel
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
-import { mayBeEndless } from '#proxy/protocols/exchange/event-stream.ts';
+import { mayBeEndless } from '#proxy/protocols/exchange/stream-types.ts';
 
 export interface BodyWait {
   readonly ctx: Pick<RequestContext, 'isInBegunWorkflow' | 'onDone'>;

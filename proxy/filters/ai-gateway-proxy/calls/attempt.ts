@@ -9,7 +9,7 @@ import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
 import { noBody } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isEventStream } from '#proxy/protocols/exchange/stream-types.ts';
 import type { Body, BodySink, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';

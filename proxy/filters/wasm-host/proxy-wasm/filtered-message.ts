@@ -14,7 +14,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type BodyAccount, HeldBytes, holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
-import { isLiveStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isLiveStream } from '#proxy/protocols/exchange/stream-types.ts';
 import type { WasmHostSpec } from '../schema.ts';
 import type { Callbacks } from './abi.ts';
 import { type HeaderMap, countOf } from './header-maps.ts';

@@ -11,7 +11,7 @@ import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { noteHeaderUse } from '#proxy/pipeline/workflow-slots.ts';
-import { mayBeEndless } from '#proxy/protocols/exchange/event-stream.ts';
+import { mayBeEndless } from '#proxy/protocols/exchange/stream-types.ts';
 import { textOfBytes } from '../bytes.ts';
 import { responseUse } from '../response-use.ts';
 import { Fault, LimitFault } from '../errors.ts';
