@@ -16,6 +16,8 @@ import { Outbound } from '#proxy/common/process/outbound.ts';
 import { createClient } from '#proxy/features/mqtt/redis/client.ts';
 import { collectorClient } from '#proxy/telemetry/otlp/collector-client.ts';
 import { Connections } from '#proxy/toolkit/kafka/connections.ts';
+import { sourceFor, startPushOperator } from '#test/support/gateway/push-operator.ts';
+import { FakeSink } from '#test/support/harness/fake-sink.ts';
 import { watchedLog } from '#test/support/logged-errors.ts';
 import { listen } from '#test/support/ports.ts';
 
@@ -143,4 +145,15 @@ describe('a client with a session', () => {
     await Promise.all(events);
     expect(onFailure).not.toHaveBeenCalled();
   });
+});
+
+it('ends the stream from an operator outside the cluster whose name has moved', async () => {
+  await using operator = await startPushOperator();
+  await using source = sourceFor(operator, { addresses: [`localhost:${operator.port}`] });
+  const sink = new FakeSink();
+  await source.start(sink);
+  await sink.until(() => sink.applied.length === 1);
+  answer = () => current;
+  await vi.advanceTimersByTimeAsync(35_000);
+  expect(source.status().lastError).toBe('localhost has moved to another address');
 });
