@@ -1,6 +1,7 @@
 // The routes /objects and /status/objects, and /conditions, which Easegress does not have.
 
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { boundedWarnings, warningOf } from '#operator/control/admission/warning-text.ts';
 import { locationOf } from '#operator/control/sources/field-lines.ts';
 import type { StatusTable } from '#operator/control/status/status.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
@@ -68,7 +69,7 @@ async function list({ query }: Call, deps: ObjectDeps): Promise<Answer> {
   return { value: Object.fromEntries(byNamespace) };
 }
 
-async function create(call: Call, deps: ObjectDeps): Promise<Answer> {
+async function create(call: Call, deps: ObjectRouteDeps): Promise<Answer> {
   const submitted = readSubmittedObject(call, deps.compiling.kinds);
   const { name } = submitted.object;
   const known = deps.store.get(keyOf(submitted.object)) ?? namesake(submitted.object, call, deps);
@@ -76,10 +77,10 @@ async function create(call: Call, deps: ObjectDeps): Promise<Answer> {
     throw new Refusal(409, `conflict name: ${name}; ${known.location} has a ${known.kind} of that name`);
   }
   await save(submitted, deps);
-  return { created: name };
+  return { created: name, warnings: warningsOf(submitted.object, deps) };
 }
 
-async function update(call: Call, deps: ObjectDeps): Promise<Answer> {
+async function update(call: Call, deps: ObjectRouteDeps): Promise<Answer> {
   const submitted = readSubmittedObject(call, deps.compiling.kinds);
   const { kind, name } = submitted.object;
   if (name !== call.params['name']) {
@@ -92,7 +93,13 @@ async function update(call: Call, deps: ObjectDeps): Promise<Answer> {
       : new Refusal(400, `different kinds: ${other.kind}, ${kind}; delete ${name} first, or choose another name`);
   }
   await save(submitted, deps);
-  return null;
+  return { warnings: warningsOf(submitted.object, deps) };
+}
+
+/** The findings about a stored object, as kubectl would print them. They include errors that did not refuse the object. */
+function warningsOf(object: ObjectKey, { statuses }: ObjectRouteDeps): string[] {
+  const { diagnostics = [] } = statuses.all.get(keyOf(object)) ?? {};
+  return boundedWarnings(diagnostics.filter(({ severity }) => severity !== 'info').map((one) => warningOf(one)));
 }
 
 /** Clients that do not send `?kind` find objects by name alone, so they must not create a second one with that name. */

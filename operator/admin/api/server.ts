@@ -120,6 +120,7 @@ function targetOf(request: FastifyRequest): Pick<Call, 'params' | 'query'> {
 
 function send(answer: Answer, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   if (answer === null) return reply.send();
+  if ('warnings' in answer) reply.header('warning', answer.warnings.map(warningHeader));
   if ('created' in answer) {
     const [path = ''] = request.url.split('?');
     const location = `${path.replace(/\/$/, '')}/${encodeURIComponent(answer.created)}`;
@@ -129,10 +130,16 @@ function send(answer: Answer, request: FastifyRequest, reply: FastifyReply): Fas
     const { text, type = 'text/plain; charset=utf-8' } = answer;
     return reply.type(type).send(typeof text === 'string' ? text : Readable.from(text));
   }
+  if (!('value' in answer)) return reply.send();
   const json = JSON.stringify(answer.value);
   return request.headers.accept?.includes('yaml') === true
     ? reply.type('text/x-yaml').send(writeYaml(JSON.parse(json)))
     : reply.type('application/json').send(json);
+}
+
+/** The form that Kubernetes uses (RFC 7234 5.5). A header cannot carry all characters, so those outside ASCII become `?`. */
+function warningHeader(text: string): string {
+  return `299 - ${JSON.stringify(text.replaceAll(/[^ -~]/gu, '?'))}`;
 }
 
 function fail(reply: FastifyReply, code: number, message: string): FastifyReply {

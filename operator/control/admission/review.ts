@@ -1,7 +1,7 @@
 // The parts of the AdmissionReview request and response (admission.k8s.io/v1) that the webhook uses.
 
 import { z } from 'zod';
-import { fitted } from './warning-text.ts';
+import { boundedWarnings } from './warning-text.ts';
 
 const mapping = z.custom<Readonly<Record<string, unknown>>>(
   (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
@@ -76,19 +76,11 @@ export function answerTo({ uid, kind, name }: AdmissionRequest, verdict: Verdict
       ...(patch.length === 0
         ? {}
         : { patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') }),
-      ...(warnings.length === 0 ? {} : { warnings: bounded(warnings) }),
+      ...(warnings.length === 0 ? {} : { warnings: boundedWarnings(warnings) }),
     },
   };
 }
 
 function textOf({ field, message }: Cause): string {
   return field === '' ? message : `${field}: ${message}`;
-}
-
-/** The API server truncates long warnings once they total 4,096 characters. */
-const maxWarnings = 16;
-
-function bounded(warnings: readonly string[]): string[] {
-  const shown = warnings.slice(0, maxWarnings).map(fitted);
-  return warnings.length > shown.length ? [...shown, `and ${warnings.length - shown.length} more warnings`] : shown;
 }

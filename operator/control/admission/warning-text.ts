@@ -25,3 +25,11 @@ export function fitted(text: string): string {
   const rest = text.slice(0, maxWarningLength - 1 - remedy.length);
   return `${rest.replace(/[\uD800-\uDBFF]$/, '')}…${remedy}`;
 }
+
+/** The API server truncates long warnings once they total 4,096 characters. */
+const maxWarnings = 16;
+
+export function boundedWarnings(warnings: readonly string[]): string[] {
+  const shown = warnings.slice(0, maxWarnings).map(fitted);
+  return warnings.length > shown.length ? [...shown, `and ${warnings.length - shown.length} more warnings`] : shown;
+}

@@ -79,6 +79,18 @@ describe('the admin API', () => {
     expect(await readdir(gateway.dir)).not.toContain('pipeline-new.yaml');
   });
 
+  it('gives the warnings of a write as headers', async () => {
+    const write = async (line: string, body: string) => {
+      const { status, text, headers } = await api(line, pipeline('warned', mock(body)));
+      return { status, text, warning: headers.get('warning') };
+    };
+    const warning = expect.stringMatching(/^299 - "spec\.filters.*\\"\{\{ \.req\.\?+ \}\}\\".*\[UnsupportedSyntax\]"$/);
+    expect(await write('POST /objects', '{{ .req.名 }}')).toEqual({ status: 201, text: '', warning });
+    expect(await write('PUT /objects/warned', 'plain')).toEqual({ status: 200, text: '', warning: null });
+    expect(await write('PUT /objects/warned', '{{ .req.名前 }}')).toEqual({ status: 200, text: '', warning });
+    await api('DELETE /objects/warned');
+  });
+
   it('shows a GRPCServer as it was written, because egctl selects objects by their kind', async () => {
     const rules = [{ methods: [{ methodPrefix: '/a', backend: 'hello' }] }];
     const calls = {
