@@ -22,3 +22,15 @@ export function isOurs(object: Pick<RawObject, 'kind' | 'spec' | 'annotations'>,
   if (kind?.isOurs !== undefined) return kind.isOurs(object, options);
   return !hasClass(kind) || classNameOf(object.spec) === (options.className ?? defaultClassName);
 }
+
+/** Whether the name of a class suggests that its routes must stay off a public address. */
+export function seemsInternal(className: unknown): boolean {
+  return typeof className === 'string' && /internal|private|intranet|separate|vpn|tailscale|[-r]ilb\b/i.test(className);
+}
+
+/** Follows the advice to move an object from `className` to this gateway's class. */
+export function exposureCaveat(className: unknown): string {
+  return seemsInternal(className)
+    ? ", but only if this gateway's address is as private as that of the present class"
+    : '';
+}

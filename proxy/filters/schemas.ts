@@ -83,6 +83,8 @@ export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunctio
 export { type Action, type Condition, fromServer, type Step } from './rewriter/schema.ts';
 export { mtlsSchema } from '#proxy/toolkit/pools/mtls-schema.ts';
 export { headerName } from '#proxy/toolkit/fields/header-schema.ts';
+export { checkGroups } from '#proxy/toolkit/fields/url-schema.ts';
+export { capturesIn } from '#proxy/router/header-template.ts';
 export { mockRuleSchema } from './mock/schema.ts';
 export { rateLimiterSchema } from './rate-limiter/schema.ts';
 export { stringMatcherSchema } from '#proxy/toolkit/fields/string-matcher-schema.ts';

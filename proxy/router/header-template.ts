@@ -47,6 +47,13 @@ export function compileHeaderSetters(setHeaders: Readonly<Record<string, string>
   }));
 }
 
+/** The names without a default that are no variables, and so are empty unless a RadixTree path captures them. */
+export function capturesIn(value: string): string[] {
+  return parseTemplate(value).flatMap((part) =>
+    typeof part !== 'string' && part.read === capture && part.fallback === '' ? part.argument : [],
+  );
+}
+
 export function renderTemplate(parts: readonly Part[], scope: TemplateScope): string {
   let value = '';
   for (const part of parts) {

@@ -1,7 +1,7 @@
 // Explains which objects are left to another gateway, and why, so that a misspelt class is easy to spot. Compile has no
 // findings for them, since they may be correct.
 
-import { classNameOf, hasClass, defaultClassName } from '#operator/resources/class-name.ts';
+import { classNameOf, hasClass, defaultClassName, exposureCaveat } from '#operator/resources/class-name.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -18,7 +18,7 @@ export function whyNotOurs(objects: readonly RawObject[], options: ReadOptions):
     if (hook !== undefined) return getOrInsert(byHook, hook, () => hook(objects, options))(object);
     const className = hasClass(kind) ? classNameOf(object.spec) : served;
     if (className === served) return null;
-    return `\`className\` is ${quotedClass(className)}; set \`className: ${served}\` to have it served here`;
+    return `\`className\` is ${quotedClass(className)}; set \`className: ${served}\` to have it served here${exposureCaveat(className)}`;
   };
 }
 

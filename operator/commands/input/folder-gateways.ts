@@ -3,7 +3,8 @@
 
 import { createCompiler } from '#operator/compile/compile.ts';
 import { gatewayFactsIn } from '#operator/dialects/gateway-api/compile/facts.ts';
-import { defaultClassName } from '#operator/resources/class-name.ts';
+import { placementAnnotation } from '#operator/dialects/gateway-api/resources/placement.ts';
+import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { keyOf, type RawObject, titleOf } from '#operator/resources/object.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { asChanges, type Input } from './read-input.ts';
@@ -11,7 +12,7 @@ import { asChanges, type Input } from './read-input.ts';
 /** One sentence for each Gateway with a listener that only the chart would open. */
 export function folderGatewayNotes({ objects, checked, compiler }: Input): string[] {
   const gateways = objects.filter((object) => object.kind === 'Gateway' && checked.has(keyOf(object)));
-  const { gateways: options, className = defaultClassName } = compiler;
+  const { gateways: options, ingress: { controller } = ingressOfFiles } = compiler;
   if (gateways.length === 0 || options?.assumesChart !== true) return [];
   // Routes and their pipelines take most of a compile, and do not affect listeners.
   const changes = asChanges(objects.filter(({ kind }) => !/Route$|^Ingress$|^Pipeline$/.test(kind)));
@@ -31,7 +32,9 @@ export function folderGatewayNotes({ objects, checked, compiler }: Input): strin
     const listeners = inFolder(gateway);
     if (listeners === null && open.size > 0) {
       const chartClass = textOf(gateway.spec['gatewayClassName']);
-      return `${start} ${titleOf(gateway)}, because only the chart has the class ${chartClass}; to serve it there, set \`gatewayClassName: ${className}\``;
+      // The shared class would work from a folder, but in a cluster it puts the routes on the public address.
+      const remedy = `give it a process of its own, and add a GatewayClass ${chartClass} with \`controllerName: ${controller}\` and the annotation \`${placementAnnotation}: separate\``;
+      return `${start} ${titleOf(gateway)}, because only the chart has the class ${chartClass}; to serve it there, ${remedy}`;
     }
     return (listeners ?? [])
       .filter(({ name, unit }) => unit === null && open.has(name))

@@ -156,7 +156,7 @@ function* templateFindings(node: BranchNode, filled: ReadonlySet<string> | null)
   if (node.reuse !== undefined) yield* reuseFindings(node, trees);
   for (const [field, tree] of trees) {
     const placed = (reason: string, at: number): string => new TemplateError(reason, tree.source, at).message;
-    for (const message of mistakesIn(tree, null)) yield [field, message, 'SuspiciousValue'];
+    for (const message of mistakesIn(tree, { isStep: true })) yield [field, message, 'SuspiciousValue'];
     const unfilled = new Set<string>();
     for (const {
       names: [first, second],

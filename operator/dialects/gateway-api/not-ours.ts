@@ -9,6 +9,7 @@ import { routeKinds, gatewayGroup, parentRefSchema, isService } from './resource
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { quotedClass, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
+import { seemsInternal } from '#operator/resources/class-name.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface KindExplanation {
@@ -29,7 +30,8 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
       .filter(({ kind }) => ['GatewayClass', 'Gateway', 'ListenerSet'].includes(kind))
       .map((one) => [keyOf(one), one]),
   );
-  const hasSeveral = objects.filter(({ kind }) => kind === 'Gateway').length > 1;
+  const gateways = objects.filter(({ kind }) => kind === 'Gateway');
+  const mayBeInternal = gateways.length > 1 || seemsInternal(gateways[0]?.spec['gatewayClassName']);
   const ofClass = ({ name, spec: { controllerName } }: RawObject): string | null => {
     if (controllerName === ours.controller || controllerName === (adopted ?? ours.controller)) return null;
     const hint =
@@ -81,7 +83,7 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
     });
     if (reasons.includes(null)) return null;
     const [first] = references;
-    if (hasSeveral && first?.group === gatewayGroup && (first.kind === 'Gateway' || first.kind === 'ListenerSet'))
+    if (mayBeInternal && first?.group === gatewayGroup && (first.kind === 'Gateway' || first.kind === 'ListenerSet'))
       return `${reasons[0]}; it is served here once that Gateway is`;
     return `${reasons[0] ?? 'it has no valid parent'}; name a Gateway of the class ${ours.className} in \`parentRefs\` to have it served here`;
   };
@@ -91,6 +93,6 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
     if (object.kind === 'ListenerSet') return ofListenerSet(object);
     if (routeKinds.some((kind) => kind === object.kind)) return ofRoute(object);
     const reason = object.kind === 'Gateway' ? ofGateway(object) : null;
-    return reason === null ? null : `${reason}; ${classAdvice(ours.className, hasSeveral)} to have it served here`;
+    return reason === null ? null : `${reason}; ${classAdvice(ours.className, mayBeInternal)} to have it served here`;
   };
 }

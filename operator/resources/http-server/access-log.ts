@@ -20,6 +20,7 @@ import { durationField, durationMs, parseDuration } from '#proxy/common/primitiv
 import { flag, list, map, text } from '#proxy/common/primitives/schema/fields.ts';
 import { lacks, variable } from '#proxy/common/primitives/schema/syntax.ts';
 import type { FieldPath, Finding } from '../validation/finding.ts';
+import { syntaxComplaint } from '../validation/field-warnings.ts';
 
 export const logSyntax = lacks(
   [variable, /%[A-Z_]{3,60}(?:\([^()]{0,120}\))?%/],
@@ -136,6 +137,8 @@ function annotation(expected: string, read: (value: string) => AccessLogContent 
     const templates = [accessLog.format ?? '', ...Object.values(accessLog.fields ?? {})];
     const fault = templates.map(templateFault).find((each) => each !== null);
     const settings = { accessLog };
-    return fault === undefined ? { settings } : { settings, but: { code, why: `has a mistake: ${fault}` } };
+    return fault === undefined
+      ? { settings, ...syntaxComplaint(logSyntax, value) }
+      : { settings, but: { code, why: `has a mistake: ${fault}` } };
   };
 }

@@ -115,7 +115,7 @@ describe('HTTPServer says what is wrong:', () => {
       'a pattern for a path',
       rule({ path: '/v[0-9]+/users/{id}' }),
       `LiteralPattern ${here}.path`,
-      'use `pathRegexp: ^/v[0-9]+/users/[^/]+$`',
+      'use `pathRegexp: ^/v[0-9]+/users/(?P<id>[^/]+)$`',
     ],
     [
       'a pattern for a prefix',

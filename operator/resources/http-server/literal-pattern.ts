@@ -1,18 +1,23 @@
 // Warns about regular expressions in path and host fields that take plain text. Other gateways accept them there, but here
 // no request would match. The message contains the correct setting.
 
+import {
+  expressionOf,
+  hasOperators,
+  isPathPattern,
+  maxShownLength,
+} from '#proxy/common/primitives/paths/path-patterns.ts';
+import { firstOf, lacks, literalPath } from '#proxy/common/primitives/schema/syntax.ts';
+import { syntaxFindings } from '../validation/field-warnings.ts';
 import type { FieldPath, Finding } from '../validation/finding.ts';
 
-/** Must not match valid URLs (`/Items(1)`, `/$metadata`, `/a+b`): only invalid characters and operators count. */
-const inPaths = /[|^{}\\]|\[[^[\]]+\]|\.[*+]|\(\?|[)/]\?|\)[*+]|.\$$/;
 /** Brackets around the whole host are an IPv6 address. */
 const inHosts = /[|^${}\\()+?]|\[[^[\]:]+\]/;
-/** Longer values are truncated, and the message suggests no replacement. */
-const maxShownLength = 80;
 
 /** For an Ingress, which does not support regular expressions. */
 export function patternInIngress(path: string, at: FieldPath): Finding[] {
-  if (!inPaths.test(path)) return [];
+  if (!isPathPattern(path)) return [];
+  if (!hasOperators(path)) return syntaxFindings(literalPath({ prefix: 'pathType: Prefix, path' }), path, at);
   const meant = path.length > maxShownLength ? null : plainPath(path);
   const instead =
     meant === null
@@ -23,11 +28,25 @@ export function patternInIngress(path: string, at: FieldPath): Finding[] {
 
 /** For an HTTPServer, which has separate fields for regular expressions. */
 export function patternInServer(field: 'path' | 'pathPrefix' | 'host', text: string, at: FieldPath): Finding[] {
-  if (!(field === 'host' ? inHosts : inPaths).test(text)) return [];
-  const beside = field === 'host' ? 'hostRegexp' : 'pathRegexp';
-  const expression = text.length > maxShownLength ? '' : `: ${expressionOf(text, field !== 'pathPrefix')}`;
-  return [finding(field, text, `use \`${beside}${expression}\``, at)];
+  if (field !== 'host' && !isPathPattern(text)) return [];
+  const regexp = field === 'host' ? 'hostRegexp' : 'pathRegexp';
+  const isExact = field !== 'pathPrefix';
+  if (!(field === 'host' ? inHosts.test(text) : hasOperators(text)))
+    return syntaxFindings(
+      field === 'host' ? plainHost : literalPath({ prefix: 'pathPrefix', regexp, isExact }),
+      text,
+      at,
+    );
+  const expression = expressionOf(text, isExact);
+  return [finding(field, text, `use \`${regexp}${expression === null ? '' : `: ${expression}`}\``, at)];
 }
+
+/** The forms of nginx's `server_name`, and lists. */
+const plainHost = firstOf(
+  lacks([/^_$/], 'is compared as plain text; a rule without a host matches every host'),
+  lacks([/^\./], 'is no wildcard; list the domain and `*.DOMAIN` in `hosts`'),
+  lacks([/[,;]/], 'is compared as plain text; list each name in `hosts`'),
+);
 
 function finding(field: string, text: string, instead: string, at: FieldPath): Finding {
   const shown = JSON.stringify(text.slice(0, maxShownLength));
@@ -42,12 +61,4 @@ function plainPath(pattern: string): { readonly path: string; readonly type: 'Ex
   // The operator applies to the preceding character.
   const kept = /^[*+?]/.test(rest) ? text.slice(0, -1) : text;
   return { path: kept.replace(/\/$/, '') || '/', type: /^\??\$?$/.test(rest) ? 'Exact' : 'Prefix' };
-}
-
-function expressionOf(text: string, whole: boolean): string {
-  const pattern = text
-    .replace(/^\^|\$$/g, '')
-    // A path parameter, as in `/users/{id}`.
-    .replaceAll(/\{[a-zA-Z_]\w*\}/g, '[^/]+');
-  return `^${pattern}${whole || text.endsWith('$') ? '$' : ''}`;
 }

@@ -30,7 +30,7 @@ import {
 import { refusals, type Refusals } from './http-server-places.ts';
 import { readCertificates, type CertificateReading } from './read-certificates.ts';
 import { addressFindings } from './listen-address.ts';
-import { patternInServer } from './literal-pattern.ts';
+import { literalFindings } from './route-syntax.ts';
 import { regexpFault } from '../validation/regexp-bounds.ts';
 import { below, checkPaths, readServerFields, soundRule, withStrippedPrefix } from './read-rules.ts';
 
@@ -92,28 +92,6 @@ function crossFindings(fields: HttpServerFields, refused: Refusals): Finding[] {
     }
   }
   return found;
-}
-
-/** Other gateways use `/api/*` for prefixes; here it would not match. RadixTree supports the star and patterns. */
-function literalFindings({ rules, routerKind }: HttpServerFields): Finding[] {
-  const ofHosts = rules.flatMap(({ host, hosts }, r) => [
-    ...patternInServer('host', host, ['spec', 'rules', r, 'host']),
-    ...hosts.flatMap(({ isRegexp, value }, h) =>
-      isRegexp ? [] : patternInServer('host', value, ['spec', 'rules', r, 'hosts', h, 'value']),
-    ),
-  ]);
-  if (routerKind === 'RadixTree') return ofHosts;
-  const ofPaths = rules.flatMap(({ paths }, r) =>
-    paths.flatMap((path, p) =>
-      (['path', 'pathPrefix'] as const).flatMap((field): Finding[] => {
-        const text = path[field];
-        if (!text.endsWith('/*')) return patternInServer(field, text, ['spec', 'rules', r, 'paths', p, field]);
-        const message = `\`${field}\` is ${JSON.stringify(text.slice(0, 80))}, whose \`*\` only matches a literal star; use \`pathPrefix: ${text.slice(0, 80).replace(/\*$/, '')}\``;
-        return [{ code: 'LiteralStar', path: ['spec', 'rules', r, 'paths', p, field], message }];
-      }),
-    ),
-  );
-  return [...ofHosts, ...ofPaths];
 }
 
 function assemble(fields: HttpServerFields, refused: Refusals, tls: CertificateReading): HttpServerSpec {

@@ -29,6 +29,7 @@ const newPath = filter('RequestAdaptor', 'path: { … }');
 const mock = filter('Mock', 'rules: [{ code: 200, … }]');
 const auth = filter('ForwardAuth', 'url: http://a, …');
 const path = within('HTTPServer', 'port: 80, rules: [{ paths: [{ backend: a, … }] }]');
+const radix = within('HTTPServer', 'port: 80, routerKind: RadixTree, rules: [{ paths: [{ backend: a, … }] }]');
 const rule = within('HTTPRoute', 'rules: [{ … }]');
 const step = within(
   'Pipeline',
@@ -64,6 +65,7 @@ describe('a field that depends on another', () => {
       ],
     ]),
     [weighted, weighted.replace('95', '5'), 'same share', filter('Proxy', `pools: [{ ${servers}, standby: { … } }]`)],
+    ['pathPrefix: /a', 'path: /a/*', 'RadixTree', radix],
     ['headerHashKey: a', "headerHashKey: ''", '`policy: headerHash`', balancing],
     ['policy: random, headerHashKey: a', 'headerHashKey: a', '`policy: random`', policy],
     [
@@ -114,6 +116,13 @@ describe('a field that depends on another', () => {
 describe('a syntax that the field lacks', () => {
   itWarns('UnsupportedSyntax', [
     ['{{ .claims.sub }}', '{"a":{"b":1}}', '`template`', header],
+    ['pathPrefix: /a/**', 'pathPrefix: /a*b', '`pathPrefix: /a/`', path],
+    ['pathPrefix: /a, rewriteTarget: /$1', 'pathRegexp: /a(.*), rewriteTarget: /$1', '`pathRegexp`', path],
+    ['pathRegexp: /a, rewriteTarget: /$1', "pathRegexp: /a, rewriteTarget: '/${BASE}'", 'no group', path],
+    ["path: /a, rewriteTarget: '/b?c=d'", 'path: /a, rewriteTarget: /b', 'is escaped', path],
+    ["path: '/{a}', rewriteTarget: /$1", "path: '/{a}', rewriteTarget: '/b/{a}'", '`{name}`', radix],
+    ['path: /, setHeaders: { a: $id }', "path: '/{id}', setHeaders: { a: $id $http_b }", 'inserts nothing', radix],
+    ['.a.io', '*.a.io', 'no wildcard', within('HTTPServer', "port: 80, rules: [{ host: '…' }]")],
     ['$remote_addr', '${CLUSTER} ${cluster_name}', 'Rewriter', header],
     ['$1', '$2y$10$abc for $1.50', '"$1"', header],
     ['$(headers.host)', 'geolocation=(self)', 'sent as it is', header],

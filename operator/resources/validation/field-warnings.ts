@@ -9,7 +9,7 @@ import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import { absenceOf, metaOf, shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 import type { ForeignSyntax, SyntaxCheck } from '#proxy/common/primitives/schema/syntax.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
-import { abridged } from '#proxy/common/primitives/text/wording.ts';
+import { abridged, quoted } from '#proxy/common/primitives/text/wording.ts';
 import type { FieldPath, Finding } from './finding.ts';
 
 type Fields = Readonly<Record<string, z.ZodType>>;
@@ -39,9 +39,23 @@ export function addFieldWarnings(fields: Fields, written: Mapping, at: FieldPath
   }
 }
 
-export function syntaxFinding(path: FieldPath, { found, effect }: ForeignSyntax, isSecret = false): Finding {
+/** For a text whose syntax depends on more than the mapping around it, so that its schema cannot declare it. */
+export function syntaxFindings({ syntax }: { syntax: SyntaxCheck }, text: string, path: FieldPath): Finding[] {
+  const foreign = syntax(text, {});
+  return foreign === null ? [] : [syntaxFinding(path, foreign, false)];
+}
+
+/** The same for the value of an annotation, in the form that the readers of annotations return. */
+export function syntaxComplaint({ syntax }: { syntax: SyntaxCheck }, value: string) {
+  const foreign = syntax(value, {});
+  return foreign === null
+    ? {}
+    : { but: { code: 'UnsupportedSyntax', why: `has ${quoted(foreign.found)}, which ${foreign.effect}` } as const };
+}
+
+function syntaxFinding(path: FieldPath, { found, effect }: ForeignSyntax, isSecret: boolean): Finding {
   const name = abridged(String(path.findLast((step) => typeof step === 'string')), 80);
-  const shown = isSecret ? 'a placeholder or pattern (not shown)' : JSON.stringify(abridged(found, 80));
+  const shown = isSecret ? 'a placeholder or pattern (not shown)' : quoted(found);
   return { code: 'UnsupportedSyntax', path, message: `\`${name}\` has ${shown}, which ${effect}` };
 }
 

@@ -5,11 +5,11 @@ import type { z } from 'zod';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
-import { nearest } from '#proxy/common/primitives/text/nearest.ts';
-import { metaOf, shapeOf, walkFields, type FieldMeta } from '#proxy/common/primitives/schema/shape.ts';
-import type { Facts } from '#proxy/common/contract/diagnostics.ts';
+import { metaOf, shapeOf, type FieldMeta } from '#proxy/common/primitives/schema/shape.ts';
 import { formatPath, type FieldPath, type Finding } from './finding.ts';
 import { placeholderWarning } from './placeholder.ts';
+import type { UnknownField } from './field-hint.ts';
+import { unknownFieldFinding } from './unknown-field.ts';
 import { addFieldWarnings } from './field-warnings.ts';
 
 export interface InspectOptions {
@@ -119,7 +119,8 @@ function inspectMembers(
     const field = Object.hasOwn(shape.fields, name) ? shape.fields[name] : undefined;
     if (field === undefined) {
       if (shape.unknown === 'keep') kept.push([name, member]);
-      if (shape.unknown === 'refuse') walk.findings.push(unknownField(walk, shape, name, place));
+      if (shape.unknown === 'refuse')
+        walk.findings.push(unknownField(walk, { name, written: value, fields: shape.fields }, place));
       continue;
     }
     const meta = metaOf(field);
@@ -186,61 +187,15 @@ function isOff(schema: z.ZodType, value: unknown): boolean {
   return isMapping(value) && Object.keys(value).length === 0 && shapeOf(schema).type === 'map';
 }
 
-function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place): Finding {
+function unknownField(walk: Walk, unknown: Omit<UnknownField, 'root' | 'pattern'>, place: Place): Finding {
+  const { name } = unknown;
   const path = below(place, name);
   const shown = formatPath([name]);
   if (++walk.unknown > maxSuggestionSearches) {
     const message = `there is no field \`${shown}\` here, and there are ${maxSuggestionSearches} more unknown fields; remove them all, because one of them could be meant to restrict access`;
     return { code: 'UnknownProtectingField', path, message };
   }
-  const guessed = Object.entries(shape.fields).find(([, field]) => metaOf(field).guesses.includes(name));
-  if (guessed !== undefined) {
-    const code = metaOf(guessed[1]).restricts === true ? 'MisspeltRestriction' : 'UnknownField';
-    const facts = meant(guessed[0]);
-    return { code, path, message: `there is no field \`${shown}\` here, so it has no effect; ${facts.remedy}`, facts };
-  }
-  const reference = `${name}Ref`;
-  const isReference = Object.hasOwn(shape.fields, reference) && metaOf(shape.fields[reference] as z.ZodType).protects;
-  const near = isReference ? reference : nearest(name, Object.keys(shape.fields));
-  const { protects: nearProtects, inactive } =
-    near === null ? { protects: false, inactive: false } : metaOf(shape.fields[near] as z.ZodType);
-  const elsewhere = near !== null && sameLetters(near, name) ? [] : fieldsCalled(walk.root, name);
-  const protects = nearProtects || elsewhere.some((field) => field.protects);
-  const known = Object.keys(shape.fields);
-  const longer = near === null && !protects ? longerName(shape, name) : null;
-  const restrictsHere = (field: string): boolean =>
-    metaOf(shape.fields[field] as z.ZodType).restricts ?? place.restricts;
-  let restricts = near !== null && !inactive && restrictsHere(near);
-  let facts: Facts = {};
-  if (longer !== null) {
-    facts = meant(longer);
-    restricts = restrictsHere(longer);
-  } else if (elsewhere[0] !== undefined && !nearProtects) {
-    facts = { remedy: `\`${elsewhere[0].name}\` belongs in ${elsewhere[0].place}` };
-    restricts ||= elsewhere[0].restricts;
-  } else if (near !== null) {
-    facts = inactive ? { remedy: `the similar \`${near}\` is not supported yet` } : meant(near);
-  } else if (known.length <= 16) {
-    facts = { remedy: `possible fields are ${known.map((field) => `\`${field}\``).join(', ')}` };
-  }
-  const hint = facts.remedy ?? 'remove it';
-  return protects
-    ? {
-        code: 'UnknownProtectingField',
-        path,
-        message: `there is no field \`${shown}\` here, and a similar one restricts access; ${hint}`,
-        facts,
-      }
-    : {
-        code: restricts ? 'MisspeltRestriction' : 'UnknownField',
-        path,
-        message: `there is no field \`${shown}\` here, so it has no effect; ${hint}`,
-        facts,
-      };
-}
-
-function meant(name: string): Facts {
-  return { suggestion: name, remedy: `did you mean \`${name}\`?` };
+  return unknownFieldFinding({ ...unknown, root: walk.root, pattern: place.pattern }, path, place.restricts);
 }
 
 /** Whether the finding is about an unknown field that is ignored when the object is served. */
@@ -263,48 +218,4 @@ export function isMisspeltOrMisplaced({ code, facts }: Pick<Finding, 'code' | 'f
 /** Whether the finding is about a field that restricts access and is null. */
 export function isWithoutValue({ facts }: Finding): boolean {
   return facts?.isEmpty === true;
-}
-
-/** Suggests `pathPrefix` for `prefix`: the only field here with this ending is more likely than one in another object. */
-function longerName({ fields }: ObjectShape, name: string): string | null {
-  const word = name.slice(0, 1).toUpperCase() + name.slice(1);
-  const all = Object.entries(fields).filter(([known]) => known.endsWith(word));
-  // If several fields are similar, such as `pathPrefix` and `stripPrefix`, assume that the restricting one was meant.
-  const [one, ...others] = all.length > 1 ? all.filter(([, field]) => metaOf(field).restricts === true) : all;
-  return one === undefined || others.length > 0 || metaOf(one[1]).protects ? null : one[0];
-}
-
-function sameLetters(a: string, b: string): boolean {
-  return a.toLowerCase() === b.toLowerCase();
-}
-
-interface Elsewhere {
-  readonly name: string;
-  readonly place: string;
-  readonly protects: boolean;
-  readonly restricts: boolean;
-}
-
-const elsewhereBySchema = new WeakMap<z.ZodType, ReadonlyMap<string, readonly Elsewhere[]>>();
-
-/** Fields with this name anywhere in the schema, case-insensitive. */
-function fieldsCalled(root: z.ZodType, name: string): readonly Elsewhere[] {
-  let fields = elsewhereBySchema.get(root);
-  if (fields === undefined) {
-    const found = new Map<string, Elsewhere[]>();
-    const restricting = new Set<string>();
-    for (const field of walkFields(root)) {
-      const above = field.path.slice(0, -field.name.length).replace(/\.$/, '');
-      const place = above === '' ? 'the top level' : `\`${above}\``;
-      const lower = field.name.toLowerCase();
-      const others = found.get(lower) ?? [];
-      const restricts = field.meta.restricts ?? restricting.has(above.replace(/(?:\[\]|\.\*)+$/, ''));
-      if (restricts) restricting.add(field.path);
-      others.push({ name: field.name, place, protects: field.meta.protects, restricts });
-      found.set(lower, others);
-    }
-    fields = found;
-    elsewhereBySchema.set(root, fields);
-  }
-  return fields.get(name.toLowerCase()) ?? [];
 }

@@ -1,6 +1,7 @@
 // Finds the diagnostics that an edit has added. List indexes are ignored, because a new entry shifts those after it.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { isUnknownField } from './inspect.ts';
 
 export function newFindings(now: readonly Diagnostic[], before: readonly Diagnostic[]): Diagnostic[] {
   const left = new Map<string, number>();
@@ -12,6 +13,8 @@ export function newFindings(now: readonly Diagnostic[], before: readonly Diagnos
   });
 }
 
-function identityOf({ code, path, message }: Diagnostic): string {
-  return `${code} ${path} ${message}`.replace(/\[\d+\]/g, '[]');
+function identityOf({ code, path, message, facts }: Diagnostic): string {
+  // The hint for an unknown field depends on its value and its neighbours, which an edit may change.
+  const what = isUnknownField(code) && facts !== undefined ? (facts.suggestion ?? '') : message;
+  return `${code} ${path} ${what}`.replace(/\[\d+\]/g, '[]');
 }

@@ -138,7 +138,7 @@ export const requestAdaptorSchema = defineFilterSchema({
   checkValue: (_, field, base64) => (field.startsWith('header.') ? checkOneLine(base64) : []),
   check(configured) {
     const { sign } = configured;
-    const findings = [...checkCoding(configured), ...checkTemplate(configured, Object.keys(changes))];
+    const findings = [...checkCoding(configured), ...checkTemplate(configured, requestChangesSchema)];
     const { regexp, replace = '' } = configured.path?.regexpReplace ?? {};
     if (regexp !== undefined) findings.push(...checkGroups('path.regexpReplace.replace', regexp, replace));
     if (sign !== undefined && ((sign.accessKeyId ?? '') === '' || (sign.accessKeySecret ?? '') === ''))

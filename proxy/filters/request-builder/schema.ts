@@ -7,8 +7,16 @@ import {
   namespacesRead,
   paramsRead,
   templateFields,
+  builtFields,
 } from '#proxy/toolkit/template/http/template-schema.ts';
 import { unescapedUrlValue } from './url-values.ts';
+
+const output = z.object({
+  method: z.string().regex(/^(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)$/i, 'a method such as `POST`'),
+  url: z.string(),
+  ...builtFields,
+  formData: z.record(z.string(), z.object({ value: z.string(), fileName: z.string() })),
+});
 
 export const requestBuilderSchema = defineFilterSchema({
   kind: 'RequestBuilder',
@@ -28,5 +36,5 @@ export const requestBuilderSchema = defineFilterSchema({
   since: '0.1.0',
   namespacesRead,
   paramsRead,
-  check: (spec) => checkSource(spec, ['method', 'url', 'headers', 'body', 'formData'], unescapedUrlValue),
+  check: (spec) => checkSource(spec, output, unescapedUrlValue),
 });

@@ -52,5 +52,5 @@ export const responseAdaptorSchema = defineFilterSchema({
   since: '0.1.0',
   namespacesRead,
   paramsRead,
-  check: (spec) => [...checkCoding(spec), ...checkTemplate(spec, Object.keys(changes))],
+  check: (spec) => [...checkCoding(spec), ...checkTemplate(spec, responseChangesSchema)],
 });

@@ -7,7 +7,10 @@ import {
   namespacesRead,
   paramsRead,
   templateFields,
+  builtFields,
 } from '#proxy/toolkit/template/http/template-schema.ts';
+
+const output = z.object({ statusCode: z.string().regex(/^[2-5]\d\d$/, 'one from 200 to 599'), ...builtFields });
 
 export const responseBuilderSchema = defineFilterSchema({
   kind: 'ResponseBuilder',
@@ -25,5 +28,5 @@ export const responseBuilderSchema = defineFilterSchema({
   since: '0.1.0',
   namespacesRead,
   paramsRead,
-  check: (spec) => checkSource(spec, ['statusCode', 'headers', 'body']),
+  check: (spec) => checkSource(spec, output),
 });

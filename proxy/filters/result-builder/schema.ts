@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { each, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { unknownResult } from '#proxy/toolkit/template/http/template-output.ts';
 import {
   checkRequiredTemplate,
   namespacesRead,
@@ -23,5 +24,5 @@ export const resultBuilderSchema = defineFilterSchema({
   since: '0.1.0',
   namespacesRead,
   paramsRead,
-  check: checkRequiredTemplate,
+  check: (spec) => checkRequiredTemplate(spec, (tree) => unknownResult(tree, ['unknown', ...builtResults])),
 });

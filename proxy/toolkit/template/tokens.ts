@@ -143,7 +143,17 @@ class Tokenizer {
     this.add('space', this.source.slice(start, this.at), start);
   }
 
+  /** Rejects the comparisons and logical operators of other languages, and names the function for each. */
+  private checkInfix(): void {
+    const [infix = ''] = /^(?:[=!<>]=|&&|\|\||[<>!])/.exec(this.source.slice(this.at, this.at + 2)) ?? [];
+    // A custom closing delimiter may begin with the second character.
+    const call =
+      infix.length === 2 && this.source.startsWith(this.right, this.at + 1) ? undefined : infixCalls.get(infix);
+    if (call !== undefined) this.fail(`unexpected \`${infix}\`; templates have no operators, so write \`${call}\``);
+  }
+
   private operator(c: string): void {
+    this.checkInfix();
     const text = this.source.startsWith(':=', this.at) ? ':=' : c;
     if (!['|', '(', ')', '=', ':=', ','].includes(text)) this.fail(`unexpected \`${text}\``);
     if (text === '(') this.depth++;
@@ -204,9 +214,24 @@ class Tokenizer {
   private checkEnd(): void {
     const next = this.source[this.at];
     if (next === undefined || ' \t\r\n.,|:)('.includes(next) || this.source.startsWith(this.right, this.at)) return;
+    this.checkInfix();
     this.fail(`unexpected \`${next}\`; templates have no operators, use functions such as \`add\``);
   }
 }
+
+const infixCalls: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    '==': 'eq A B',
+    '!=': 'ne A B',
+    '<': 'lt A B',
+    '<=': 'le A B',
+    '>': 'gt A B',
+    '>=': 'ge A B',
+    '&&': 'and (A) (B)',
+    '||': 'or (A) (B)',
+    '!': 'not (A)',
+  }),
+);
 
 function isSpace(c: string | undefined): boolean {
   return c === ' ' || c === '\t' || c === '\r' || c === '\n';

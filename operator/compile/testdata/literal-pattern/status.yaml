@@ -6,7 +6,7 @@ HTTPServer/default/b:
       regular expression; use `hostRegexp: ^(www|api).b.io$`
     - >-
       warning LiteralPattern spec.rules[0].paths[0].path: `path` is "/users/{id}", which is compared as plain text,
-      not as a regular expression; use `pathRegexp: ^/users/[^/]+$`
+      not as a regular expression; use `pathRegexp: ^/users/(?P<id>[^/]+)$`
 Ingress/default/a:
   conditions: Accepted, ResolvedRefs, Programmed
   findings:

@@ -15,6 +15,7 @@ import type { TargetState } from '#operator/compile/targets.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
 import { notFound } from '#operator/compile/tenancy/references.ts';
 import { isNginxClass } from '../nginx/annotations/options.ts';
+import { exposureCaveat } from '#operator/resources/class-name.ts';
 
 export interface ServedState {
   readonly served: boolean;
@@ -101,7 +102,7 @@ function byName(read: Reader, name: string, at: { readonly origin: Origin; reado
       // Without permission to read IngressClasses, a missing one cannot be detected.
       if (options.classByName && !options.classless) return notOurs;
       const remedy = name === 'nginx' ? 'use `--nginx-class` (`nginxClass.enabled` in the chart), or set' : 'set';
-      const message = `IngressClass ${JSON.stringify(name.slice(0, 80))} does not exist; to have this gateway serve the Ingress, ${remedy} \`ingressClassName: ${options.className}\``;
+      const message = `IngressClass ${JSON.stringify(name.slice(0, 80))} does not exist; to have this gateway serve the Ingress, ${remedy} \`ingressClassName: ${options.className}\`${exposureCaveat(name)}`;
       return { served: false, diagnostics: [diagnostic('IngressClassNotFound', at.origin, at.path, message)] };
     }
     default:

@@ -5,6 +5,8 @@ import type { AccessLogContent } from '#proxy/common/contract/units/access-log.t
 import { balancingPolicies } from '#proxy/filters/schemas.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
+import { firstOf, literalUrl, plainName, withoutQuery } from '#proxy/common/primitives/schema/syntax.ts';
 import { autoCertAnnotation } from '#operator/resources/auto-cert.ts';
 import { nginxPrefix, protectingKeyOf } from '../nginx/annotations/catalogue.ts';
 import type { Translation } from '../nginx/annotations/translate.ts';
@@ -13,6 +15,7 @@ import { type Finding, isError, closing } from '#operator/resources/validation/f
 import { canaryAnnotation, foreignAnnotations, isForeign, purposeOf, replacements } from './foreign-annotations.ts';
 import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
 import { resemblesFilters } from './filters-annotation.ts';
+import { syntaxComplaint } from '#operator/resources/validation/field-warnings.ts';
 
 export const ingressPrefix = 'easegress.ingress.kubernetes.io/';
 export const legacyClassAnnotation = 'kubernetes.io/ingress.class';
@@ -120,6 +123,11 @@ export function readIngressAnnotations(
     const message = `is \`headerHash\` without a header, so \`roundRobin\` is used; set \`${ingressPrefix}proxy-header-hash-key\``;
     findings.push({ code: 'PoolSettingIgnored', path: at(`${ingressPrefix}proxy-load-balance`), message });
   }
+  // Without the annotation for the policy, a BackendPolicy may select one that hashes.
+  if (isOn(settings.headerHashKey) && ![undefined, 'headerHash', 'consistentHash'].includes(settings.loadBalance)) {
+    const message = `has no effect without a policy that hashes it; set \`${ingressPrefix}proxy-load-balance: consistentHash\``;
+    findings.push({ code: 'FieldWithoutEffect', path: at(`${ingressPrefix}proxy-header-hash-key`), message });
+  }
   if (settings.mesh === true) findings.push(...idleInMesh(annotations));
   if (nginx !== null && nginx.route.canary !== null) return { settings, closed, canary: true, findings };
   const canary = canaryAnnotation(annotations);
@@ -160,12 +168,14 @@ function canaryFinding(annotation: string): Finding {
   return { code: 'CanaryNotServed', path: at(annotation), message };
 }
 
+const rewriteSyntax = firstOf(literalUrl('write a fixed path, which replaces `path` and keeps the rest'), withoutQuery);
+
 const readers: Readonly<Record<string, (value: string) => Verdict>> = {
   'rewrite-target': (value) => {
     if (!value.startsWith('/')) return wrong(value, 'a path that starts with `/`');
     const settings = { rewriteTarget: value };
     const meant = withoutGroups(value);
-    if (meant === value) return { settings };
+    if (meant === value) return { settings, ...syntaxComplaint(rewriteSyntax, value) };
     const why = `is ${JSON.stringify(value.slice(0, 80))}, but \`$\` has no special meaning here; use \`${meant.slice(0, 80)}\`, which replaces \`path\` and keeps the rest`;
     return { settings, but: { code: 'LiteralPattern', why } };
   },
@@ -179,7 +189,10 @@ const readers: Readonly<Record<string, (value: string) => Verdict>> = {
     if (loadBalance !== undefined) return { settings: { loadBalance } };
     return value === 'forward' ? onlyForGrpc : wrong(value, `one of \`${balancingPolicies.join('`, `')}\``);
   },
-  'proxy-header-hash-key': (value) => ({ settings: { headerHashKey: value.trim().slice(0, 1024) } }),
+  'proxy-header-hash-key': (value) => ({
+    settings: { headerHashKey: value.trim().slice(0, 1024) },
+    ...syntaxComplaint(plainName, value),
+  }),
   'proxy-forward-key': () => onlyForGrpc,
   'proxy-server-max-size': (value) =>
     /^-?\d{1,15}$/.test(value) ? { settings: { serverMaxBodySize: Number(value) } } : wrong(value, 'a number of bytes'),

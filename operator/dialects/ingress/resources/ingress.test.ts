@@ -14,7 +14,7 @@ describe('Ingress says what is wrong:', () => {
   ]);
 
   it('but not about a star within a path', () => {
-    expect(findingsOf('Ingress', ingress('/a*', 'Prefix'))).toEqual([]);
+    expect(findingsOf('Ingress', ingress('/a*b', 'Prefix'))).toEqual([]);
   });
 
   const pattern = where.replace('LiteralStar', 'LiteralPattern');

@@ -7,10 +7,14 @@ const operators = /[|^{}\\]|\[[^[\]]+\]|\.[*+]|\(\?|[)/]\?|\)[*+]|.\$$/;
 /** `/users/{id}`, `/users/{id:[0-9]+}`, `/users/:id` and `/users/<id>`. */
 const parameters = /\{([a-z_]\w*)(?::([^{}]+))?\}|(?<=\/)(?::([a-z_]\w*)|<(\w+)>)(?=\/|$)/gi;
 /** A glob, a query, or a list of paths. */
-const others = /\*|\?\w+=|, ?\//;
+const others = /(?<!\w)\*|\*(?!\w)|\?\w+=|, ?\//;
 
 /** Messages suggest no replacement for a longer text. */
 export const maxShownLength = 80;
+
+export function hasOperators(path: string): boolean {
+  return operators.test(path);
+}
 
 export function isPathPattern(path: string): boolean {
   return operators.test(path) || others.test(path) || path.search(parameters) !== -1;

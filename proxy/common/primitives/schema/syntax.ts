@@ -42,7 +42,7 @@ export const variable =
   /\$\{?(?:host|uri|args|scheme|msec|is_args|query_string|req_id|(?:arg|binary|content|cookie|http|jwt|proxy|remote|request|sent|server|ssl|time|upstream)_\w{1,80})\b\}?/;
 /** `$1` in a header, but not a price or a password hash. */
 const groupInHeader = /^\$[12]$|[/=]\$[1-9](?![\w$.,])/;
-const groupInPath = /\$[1-9]|\$\{[a-z\d]\w{0,80}\}/;
+export const groupInPath = /\$[1-9]|\$\{[a-z\d]\w{0,80}\}/;
 
 const ofOtherGateways = [
   // Kong: `$(headers.host)`, `{vault://env/key}`.
@@ -55,7 +55,7 @@ const ofOtherGateways = [
   // and GraphQL nests braces.
   /\{(?<!(?:\$|\{[^}]{0,200})\{)[A-Za-z_][\w.]{0,80}\}(?![\w}]|.{0,200}\brel=)/,
 ];
-const parameter = /(?<=\/):[a-z_]\w*(?=\/|$)/i;
+export const parameter = /(?<=\/):[a-z_]\w*(?=\/|$)/i;
 
 export function literalText(remedy: string) {
   return lacks([template, variable, groupInHeader, ...ofOtherGateways], `is sent as it is; ${remedy}`);

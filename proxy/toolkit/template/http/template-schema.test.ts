@@ -13,6 +13,10 @@ it.each([
   ['ResponseBuilder', 'status: 403', 'statusCode'],
   ['ResponseBuilder', '{{ if .req }}\nstatuscode: 403\n{{ end }}', 'statusCode'],
   ['ResponseBuilder', '{{ if .req }}\n{{ else -}}\nheader:\n  A: [b]\n{{ end }}', 'headers'],
+  ['ResponseBuilder', '{ status: 403, body: "{{ .req.Host }}" }', 'statusCode'],
+  ['ResponseBuilder', '{"body": {{ toJson .req.Host }}{{ if .req }}, "code": 403{{ end }}}', 'statusCode'],
+  ['ResponseBuilder', '  "status": 403\n  {{ .data.more }}', 'statusCode'],
+  ['ResponseBuilder', '{{ toJson (dict "status" 403) }}', 'statusCode'],
   ['RequestBuilder', 'method: GET\npath: /a', 'url'],
   ['RequestAdaptor', 'headers:\n  del: [Cookie]', 'header'],
   ['ResponseAdaptor', 'Body: {{ .resp.Body }}', 'body'],
@@ -26,7 +30,14 @@ it.each([
   ['ResponseBuilder', 'statusCode: 200\nbody: |\n  status: ok\n  {{ "a" }}code: 1'],
   ['ResponseBuilder', '{{/*\nstatus: 403\n*/}}\nshared: &a b\nbody: *a'],
   ['RequestAdaptor', 'path:\n  replace: /a'],
-  ['ResponseAdaptor', 'url: a'],
+  ['ResponseAdaptor', '{{ .resp.Body }}'],
+  ['ResponseBuilder', '{ statusCode: {{ .data.code }}, {{ .data.more }} }'],
+  ['ResponseBuilder', 'body: {{ dict "a" 1 | toJson | toJson }}'],
+  ['ResponseBuilder', 'body: \'{{ dict "a" 1 | toJson }}\''],
+  ['ResponseBuilder', 'statusCode: 4{{ if .req }}01{{ end }}{{ if not .req }}03{{ end }}'],
+  ['RequestAdaptor', 'header:\n  set:\n{{ range $k, $v := .data }}\n    {{ $k }}: a\n{{ end }}'],
+  ['ResultBuilder', '# a comment\n{{ if .req }}result1{{ else }}"result{{ .data.n }}"{{ end }}'],
+  ['ResultBuilder', 'result{{ if .req }}0{{ end }}{{ if not .req }}1{{ end }}'],
 ])('accepts for %s the template %j', (kind, template) => {
   expect(findings(kind, template)).toEqual([]);
 });
@@ -66,4 +77,29 @@ it('knows the fields that requests, responses and URLs have at run time', () => 
   expect(new Set(knownFields.request)).toEqual(new Set(members.keys()));
   expect(new Set(knownFields.response)).toEqual(new Set(ResponseObject.prototype.members.keys()));
   expect(new Set(knownFields.url)).toEqual(new Set(url.members.keys()));
+});
+
+it.each([
+  ['ResponseBuilder', '{"user": "{{ .claims.sub }}"}', 'as the text of `body`'],
+  ['ResponseBuilder', 'body: { id: {{ .params.id }} }', '`body` is a map'],
+  ['ResponseBuilder', 'body: {{ dict "a" 1 | toJson }}', '`body` is a map'],
+  ['ResponseBuilder', 'Hello {{ .req.Host }}', 'must print a map'],
+  ['RequestBuilder', '{ formData: { a: b } }', 'fields such as `value`'],
+  ['RequestAdaptor', 'header: { X-A: b }', '`header.X-A`, which this filter fails on'],
+  ['RequestAdaptor', 'path: /users/{{ .params.id }}', 'fields such as `replace`'],
+  ['ResultBuilder', '{{ eq .req.Method "GET" }}', 'the result `unknown`'],
+  ['ResponseBuilder', 'body: {{ .request.Host }}', '`.req`?'],
+  ['ResponseBuilder', 'body: {{ .response.user.Body }}', '`.responses`?'],
+  ['ResponseBuilder', 'body: {{ .req.Path }}', '`.URL.Path`?'],
+  ['ResultBuilder', '{{ if .req.Host == "a" }}{{ end }}', '`eq A B`'],
+  ['ResultBuilder', '{{ if .req.Host!="a" }}{{ end }}', '`ne A B`'],
+])('tells the author of a %s what is wrong with %j', (kind, template, says) => {
+  expect(findings(kind, template)?.map(([, message]) => message)).toEqual([expect.stringContaining(says)]);
+});
+
+it('warns if a printed `header` always replaces that of the filter', () => {
+  const schema = filterSchemas.get('RequestAdaptor');
+  const check = (template: string) => schema?.check?.(schema.spec.parse({ template, header: { del: ['Cookie'] } }));
+  expect(check('header: { set: { A: b } }')?.join()).toContain("the filter's whole `header`");
+  expect(check('{{ if .req }}header: { set: { A: b } }{{ end }}')).toEqual([]);
 });

@@ -15,6 +15,7 @@ import { type IngressOptions, ingressOptions } from '#operator/dialects/ingress/
 import { find } from '#operator/compile/engine/inputs.ts';
 import type { Placement } from '../routes/attachment.ts';
 import { gatewayOptions, adoptedController } from '../options.ts';
+import { seemsInternal } from '#operator/resources/class-name.ts';
 
 export type ClassState =
   | { readonly state: 'ours'; readonly placement: Placement; readonly wantsOwnAddress?: true }
@@ -82,12 +83,12 @@ export function missingClassRemedy(
   if (isChartClass(name, className)) {
     return `if the CRDs of the Gateway API were installed after the chart, run \`helm upgrade\` again to create it; otherwise create it with \`controllerName: ${controller}\`${name === className ? '' : ` and the annotation \`${placementAnnotation}: separate\``}`;
   }
-  return `to have this gateway serve the Gateway, ${classAdvice(className, hasOthers)}`;
+  return `to have this gateway serve the Gateway, ${classAdvice(className, hasOthers || seemsInternal(name))}`;
 }
 
 /** Of several Gateways, one may be internal, and the shared class would publish its routes. */
-export function classAdvice(className: string, hasOthers: boolean): string {
-  return hasOthers
+export function classAdvice(className: string, mayBeInternal: boolean): string {
+  return mayBeInternal
     ? `keep its address apart from other Gateways and set \`gatewayClassName: ${className}-separate\``
     : `set \`gatewayClassName: ${className}\``;
 }

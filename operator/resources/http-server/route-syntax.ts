@@ -1,0 +1,107 @@
+// Warns about the hosts, paths, rewrites and headers of an HTTPServer that use a syntax which they do not have. The
+// schema cannot declare this, because the syntax depends on the server's `routerKind`.
+
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import {
+  firstOf,
+  groupInPath,
+  lacks,
+  literalUrl,
+  onlyGroups,
+  parameter,
+  variable,
+  withoutQuery,
+} from '#proxy/common/primitives/schema/syntax.ts';
+import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
+import { capturesIn, checkGroups } from '#proxy/filters/schemas.ts';
+import { syntaxFindings } from '../validation/field-warnings.ts';
+import type { Finding } from '../validation/finding.ts';
+import type { HttpServerFields, RuleFields } from './http-server.ts';
+import { patternInServer } from './literal-pattern.ts';
+import { below } from './read-rules.ts';
+
+type Path = RuleFields['paths'][number];
+
+/** An edit usually keeps all rules but one. Paths of the findings are relative to the rule. */
+const checked = { radix: new WeakMap<RuleFields, Finding[]>(), ordered: new WeakMap<RuleFields, Finding[]>() };
+
+export function literalFindings({ rules, routerKind }: HttpServerFields): Finding[] {
+  const isRadix = routerKind === 'RadixTree';
+  return rules.flatMap((rule, index) =>
+    getOrInsert(isRadix ? checked.radix : checked.ordered, rule, () => ofRule(rule, isRadix)).map((one) =>
+      below(one, ['spec', 'rules', index]),
+    ),
+  );
+}
+
+function ofRule({ host, hosts, paths }: RuleFields, isRadix: boolean): Finding[] {
+  return [
+    ...patternInServer('host', host, ['host']),
+    ...hosts.flatMap(({ isRegexp, value }, index) =>
+      isRegexp ? [] : patternInServer('host', value, ['hosts', index, 'value']),
+    ),
+    ...paths.flatMap((path, index) =>
+      [...(isRadix ? ofRadixPath(path) : ofOrderedPath(path)), ...ofHeaders(path, isRadix)].map((one) =>
+        below(one, ['paths', index]),
+      ),
+    ),
+  ];
+}
+
+const literalTarget = firstOf(
+  literalUrl('only `pathRegexp` has groups, and the rest after a `pathPrefix` is kept anyway'),
+  withoutQuery,
+);
+const targetWithGroups = firstOf(onlyGroups, withoutQuery);
+
+function* ofOrderedPath(path: Path): Generator<Finding> {
+  for (const field of ['path', 'pathPrefix'] as const) {
+    const text = path[field];
+    if (text.endsWith('/*')) {
+      const message = `\`${field}\` is ${JSON.stringify(text.slice(0, 80))}, whose \`*\` only matches a literal star; use \`pathPrefix: ${text.slice(0, 80).replace(/\*$/, '')}\``;
+      yield { code: 'LiteralStar', path: [field], message };
+    } else yield* patternInServer(field, text, [field]);
+  }
+  const { rewriteTarget, pathRegexp } = path;
+  if (rewriteTarget === '') return;
+  yield* syntaxFindings(pathRegexp === '' ? literalTarget : targetWithGroups, rewriteTarget, ['rewriteTarget']);
+  if (pathRegexp === '') return;
+  for (const [field, message] of checkGroups('rewriteTarget', pathRegexp, rewriteTarget.replaceAll(filledInLater, '')))
+    yield { code: 'UnsupportedSyntax', path: [field], message };
+}
+
+/** Tools such as Flux replace these after a manifest has been validated. */
+const filledInLater = /\$\{[A-Z][A-Z\d_]*\}/g;
+
+const radixPath = lacks([parameter], 'is compared as plain text; write a parameter as `{name}`');
+const radixTarget = firstOf(
+  lacks([groupInPath, variable, parameter], 'is sent as it is; insert a parameter of the path as `{name}`'),
+  withoutQuery,
+);
+
+function* ofRadixPath(path: Path): Generator<Finding> {
+  for (const field of ['pathPrefix', 'pathRegexp'] as const) {
+    const message = `\`${field}\` has no effect with \`routerKind: RadixTree\`; write a \`path\` such as \`/api/*\` or \`/users/{id}\``;
+    if (path[field] !== '') yield { code: 'FieldWithoutEffect', path: [field], message };
+  }
+  yield* syntaxFindings(radixPath, path.path, ['path']);
+  yield* syntaxFindings(radixTarget, path.rewriteTarget, ['rewriteTarget']);
+}
+
+function* ofHeaders({ setHeaders, path, pathRegexp }: Path, isRadix: boolean): Generator<Finding> {
+  const isCaptured = (name: string): boolean => isRadix && path.includes(name === 'EG_WILDCARD' ? '*' : `{${name}`);
+  for (const [header, value] of Object.entries(setHeaders)) {
+    const unknown = capturesIn(value.replaceAll(filledInLater, '')).find((name) => !isCaptured(name));
+    const isGroup = pathRegexp !== '' && /\$[1-9]/.test(value);
+    if (unknown === undefined && !isGroup) continue;
+    const shown = isCredentialName(header) ? 'a name after `$`' : `\`$${unknown?.slice(0, 80)}\``;
+    const problem = isGroup
+      ? 'the groups of `pathRegexp` are not inserted here'
+      : `${shown} is no variable of \`setHeaders\`, and inserts nothing`;
+    yield {
+      code: 'UnsupportedSyntax',
+      path: ['setHeaders', header],
+      message: `${problem}; set the header with a Rewriter or a RequestAdaptor`,
+    };
+  }
+}
