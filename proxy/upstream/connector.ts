@@ -47,6 +47,8 @@ const otherFamilyAfterMs = 1000;
 const slowConnectMs = 250;
 /** An attempt that its client gives up sooner than this is no reason for a probe. */
 const briefConnectMs = 20;
+/** After this time, a server that has refused a connection may have restarted. */
+const freshRefusalMs = 1000;
 
 export class Connector implements ConnectionWaiter {
   private readonly call: ConnectingCall;
@@ -159,10 +161,14 @@ export class Connector implements ConnectionWaiter {
     return ++this.failures < maxFailures && this.costlyFailures < maxCostlyFailures;
   }
 
-  /** A silent endpoint is only chosen if no other is left, and is not worth waiting for if a standby can serve. */
+  /** An endpoint that is known to be down is only chosen if no other is left, and is not worth a try if a standby can serve. */
   private prefersStandby(): boolean {
     const { callbacks, owner, target, address } = this.call;
-    return callbacks.hasStandby === true && owner.silent.isDown(target.pools[address]?.endpoint ?? '', owner.now());
+    if (callbacks.hasStandby !== true) return false;
+    const now = owner.now();
+    return (
+      target.hasRefused(address, now, freshRefusalMs) || owner.silent.isDown(target.pools[address]?.endpoint ?? '', now)
+    );
   }
 
   /** The slow address is not ruled out, so the call can return to it if the other family fails. */

@@ -321,6 +321,13 @@ describe('a pool with a standby', () => {
     },
   );
 
+  it('makes one attempt while all Pods have just refused, and more once they may have restarted', async () => {
+    const { ask, clock } = await start(many(6, 'refuses'), { hasStandby: true });
+    expect([(await ask()).attempts, (await ask()).attempts]).toEqual([6, 1]);
+    clock.advance(1000);
+    expect((await ask()).attempts).toBe(4);
+  });
+
   it('keeps a distant Pod whose client has given up', async () => {
     const { send, clock, outcomes, runUntil, upstream } = await start([200], { hasStandby: true });
     const first = send();

@@ -44,7 +44,7 @@ export class Target {
   readonly dualStack: DualStack | null;
   private turn = 0;
   /** By pool index; null = no address has refused a connection yet. */
-  private avoidUntil: number[] | null = null;
+  private refusedAt: number[] | null = null;
 
   constructor(server: Server, pools: readonly Pool[], dualStack: DualStack | null = null) {
     this.dualStack = dualStack;
@@ -89,7 +89,7 @@ export class Target {
   /** Returns the same server with different pools. */
   with(...pools: Pool[]): Target {
     const copy = Object.create(Target.prototype) as Target;
-    return Object.assign(copy, this, { pools, upgrades: pools[0]?.upgrades === true, avoidUntil: null });
+    return Object.assign(copy, this, { pools, upgrades: pools[0]?.upgrades === true, refusedAt: null });
   }
 
   /**
@@ -137,17 +137,17 @@ export class Target {
   }
 
   forgetRefusal(index: number): void {
-    if (this.avoidUntil !== null) this.avoidUntil[index] = 0;
+    if (this.refusedAt !== null) this.refusedAt[index] = -Infinity;
   }
 
   /** Whether the latest connection to this address has failed, a short time ago. */
-  hasRefused(index: number, now: number): boolean {
-    return this.avoidUntil !== null && (this.avoidUntil[index] ?? 0) > now;
+  hasRefused(index: number, now: number, withinMs = avoidMs): boolean {
+    return this.refusedAt !== null && now - (this.refusedAt[index] ?? -Infinity) < withinMs;
   }
 
   refused(index: number, now: number): void {
-    this.avoidUntil ??= this.pools.map(() => 0);
-    this.avoidUntil[index] = now + avoidMs;
+    this.refusedAt ??= this.pools.map(() => -Infinity);
+    this.refusedAt[index] = now;
   }
 }
 
