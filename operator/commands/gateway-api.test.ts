@@ -71,6 +71,7 @@ describe('a Gateway that needs a cluster', () => {
     ],
   ])('gets a note from validate only if a folder opens no port for it, as with %s', async (_, more, subjects) => {
     const { code, out } = await run(validate, ...more);
+    expect(out).not.toContain('`gatewayClassName: easegress`');
     expect({ code, notes: out.match(/^note: from a folder.*/gm) ?? [] }).toEqual({
       code: 0,
       notes: subjects.map((subject) => expect.stringContaining(`opens no port for ${subject}`)),

@@ -20,7 +20,10 @@ function object(kind: string, name: string, spec: Spec): RawObject {
 function warnings(...objects: RawObject[]): string[] {
   const found = [...compile(objects).diagnostics.values()].flat();
   expect(found.filter(({ severity }) => severity === 'error')).toEqual([]);
-  return found.map(({ code, path }) => `${code} ${path.replace(/^spec\./, '')}`);
+  // These flows leave out the builders of their calls, which pipelines/misplaced-filters.test.ts covers.
+  return found
+    .filter(({ code }) => code !== 'FilterMisplaced')
+    .map(({ code, path }) => `${code} ${path.replace(/^spec\./, '')}`);
 }
 
 const proxy = { kind: 'Proxy', pools: [{ servers: [{ url: 'http://a.test' }] }] };

@@ -143,7 +143,7 @@ it.each([globalFilter('all', [ourClass, edge], otherKey), object('Filter', 'chec
     });
     steps.length = 0;
     expect(compiler.update(upserts([edited])).upserts).toHaveLength(1);
-    expect(steps.length).toBeLessThan(5);
+    expect(steps.length).toBeLessThan(6);
   },
   120_000,
 );

@@ -2,11 +2,24 @@
 // filters only by what their schemas declare. A filter that declares nothing may do anything.
 
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { type FlowContent, nameOf } from './flow.ts';
 
 export interface KnownFilter {
   readonly schema: FilterSchema;
   readonly spec: Readonly<Record<string, unknown>>;
+}
+
+/** `after`: the `afterPipeline` of a GlobalFilter, which runs when the route has been served. */
+export type Stage = 'before' | 'main' | 'after';
+
+export interface WrittenPipeline {
+  readonly flow: FlowContent;
+  /** The names in `filters`, in order. */
+  readonly names: readonly string[];
+  readonly filters: ReadonlyMap<string, KnownFilter>;
+  readonly stage: Stage;
 }
 
 /** Bit flags for what holds for every request at a node. Where paths merge, only common bits remain. */
@@ -66,6 +79,31 @@ export function namesIn(flow: FlowContent): string[] {
     .flatMap((node) => node.parallel?.branches.flat() ?? [node])
     .map(({ filter }) => filter)
     .filter((name) => name !== 'END');
+}
+
+/** The nodes that run if every result is empty. */
+export function* successPath(flow: FlowContent): Generator<Node> {
+  let target: string | undefined;
+  for (const node of flow) {
+    if (target !== undefined && nameOf(node) !== target) continue;
+    if (node.filter === 'END') return;
+    yield node;
+    target = node.jumpIf[''];
+  }
+}
+
+/** The filters of a compiled pipeline. Their pools have lost the fields that moved into upstream units. */
+export function knownFilters({ filters }: PipelineContent): Filters {
+  return new Map(
+    filters.flatMap(({ name, kind, spec }) => {
+      const schema = filterSchemas.get(kind);
+      return schema === undefined ? [] : [[name, { schema, spec }] as const];
+    }),
+  );
+}
+
+export function mayRespond(filter: KnownFilter | undefined): boolean {
+  return filter?.schema.role !== 'guard' && filter?.schema.role !== 'adaptor';
 }
 
 function successors(flow: FlowContent, index: number, filters: Filters): number[] {

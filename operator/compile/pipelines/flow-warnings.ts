@@ -1,29 +1,18 @@
 // Warns about filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has
-// received it, or that read a namespace that no node uses. Also collects the warnings about late failures, forgeable
-// user headers and changing cache keys. The pipeline is served anyway.
+// received it, or that read a namespace that no node uses. Also collects the warnings about misplaced filters, late
+// failures, forgeable user headers and changing cache keys. The pipeline is served anyway.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { changingKeys } from './changing-keys.ts';
-import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
-import type { FlowContent } from './flow.ts';
+import { facts, type KnownFilter, namesIn, type Visit, walkFlow, type WrittenPipeline } from './flow-walk.ts';
 import { forgeableHeaders } from './forgeable-headers.ts';
 import { lateFailures } from './late-failures.ts';
 import type { Place } from '../engine/inputs.ts';
+import { misplacedFilters } from './misplaced-filters.ts';
 
-/** `after`: the `afterPipeline` of a GlobalFilter, which runs when the route has been served. */
-export type Stage = 'before' | 'main' | 'after';
-
-interface Pipeline {
-  readonly flow: FlowContent;
-  /** The names in `filters`, in order. */
-  readonly names: readonly string[];
-  readonly filters: ReadonlyMap<string, KnownFilter>;
-  readonly stage: Stage;
-}
-
-export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object, path }: Place): Diagnostic[] {
+export function flowWarnings({ flow, names, filters, stage }: WrittenPipeline, { object, path }: Place): Diagnostic[] {
   const all = walkFlow(flow, filters, stage === 'after' ? facts.served : 0);
   const visited = Map.groupBy(all, ({ name }) => name);
   const namespaces = new Set(['DEFAULT', ...all.map(({ namespace }) => namespace)]);
@@ -47,6 +36,7 @@ export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object
   const forgeable = stage === 'after' ? [] : forgeableHeaders({ flow, names, filters }, { object, path });
   return [
     ...ofFilters,
+    ...misplacedFilters({ flow, names, filters, stage }, { object, path }),
     ...lateFailures(flow, filters, { object, path }),
     ...forgeable,
     ...changingKeys(flow, names, filters, { object, path }),

@@ -3,7 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Place } from '../engine/inputs.ts';
-import type { KnownFilter } from './flow-walk.ts';
+import { type KnownFilter, successPath } from './flow-walk.ts';
 import { type FlowContent, nameOf } from './flow.ts';
 
 type Filters = ReadonlyMap<string, KnownFilter>;
@@ -52,16 +52,6 @@ function failuresOf(node: Node, next: Node | undefined, filters: Filters): strin
   return calls && filters.get(next?.filter ?? '')?.schema.results.includes('partFailed') !== true
     ? ['branchFailed']
     : [];
-}
-
-function* successPath(flow: FlowContent): Generator<Node> {
-  let target: string | undefined;
-  for (const node of flow) {
-    if (target !== undefined && nameOf(node) !== target) continue;
-    if (node.filter === 'END') return;
-    yield node;
-    target = node.jumpIf[''];
-  }
 }
 
 function isCall(filter: KnownFilter | undefined): boolean {

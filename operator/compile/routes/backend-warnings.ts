@@ -6,15 +6,16 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { RequestSelector } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { HttpServerSpec, PathSpec } from '#operator/resources/http-server/http-server.ts';
-import { facts, keepsPath, type KnownFilter, walkFlow } from '../pipelines/flow-walk.ts';
+import { facts, keepsPath, knownFilters, mayRespond, walkFlow } from '../pipelines/flow-walk.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import type { Place } from '../engine/inputs.ts';
 import { mayOverlap, type PathText, plainText, regexpText, textsOf } from './path-texts.ts';
 import { globalFilterCell, pipelineCell } from '../pipelines/pipelines.ts';
 import { type GroupUse, groupsUsedBy } from '../pipelines/used-groups.ts';
+import { placementOf } from '../pipelines/filter-order.ts';
+import { orderWarnings } from './order-warnings.ts';
 
 interface Selector {
   readonly methods: readonly string[];
@@ -25,6 +26,8 @@ interface Selector {
 interface Traits {
   readonly responds: boolean;
   readonly keepsPath: boolean;
+  /** Whether one of its filters needs something of the route. Only such routes are checked for their order. */
+  readonly dependsOnRoute: boolean;
   readonly groups: readonly GroupUse[];
   /** Filters that only act on some requests, and see them as the route passes them on. */
   readonly limits: readonly { readonly title: string; readonly selectors: readonly Selector[] }[];
@@ -43,11 +46,7 @@ export const traitsCell: CellKind<readonly Traits[]> = {
 };
 
 function traitsOf(content: PipelineContent): Traits {
-  const filters = new Map<string, KnownFilter>();
-  for (const { name, kind, spec } of content.filters) {
-    const schema = filterSchemas.get(kind);
-    if (schema !== undefined) filters.set(name, { schema, spec });
-  }
+  const filters = knownFilters(content);
   const visits = walkFlow(content.flow, filters, facts.samePath);
   const limits = [...filters].flatMap(([name, { schema, spec }]) => {
     if (schema.selectors === undefined) return [];
@@ -57,10 +56,12 @@ function traitsOf(content: PipelineContent): Traits {
     return [{ title: `${schema.kind} ${name}`, selectors: schema.selectors(spec).flatMap(selectorsOf) }];
   });
   return {
-    responds: visits.some(
-      ({ filter, isStep }) => !isStep && filter?.schema.role !== 'guard' && filter?.schema.role !== 'adaptor',
-    ),
+    responds: visits.some(({ filter, isStep }) => !isStep && mayRespond(filter)),
     keepsPath: visits.every(({ filter }) => keepsPath(filter)),
+    dependsOnRoute: visits.some(({ filter }) => {
+      const { preflights, readsClaims } = placementOf(filter);
+      return preflights === 'answers' || readsClaims === true || filter?.schema.forPackets === true;
+    }),
     groups: groupsUsedBy(content),
     limits,
   };
@@ -98,9 +99,30 @@ export function backendWarnings(read: Reader, spec: HttpServerSpec, object: Orig
     if (found.length >= maxFindings) break;
     found.push(...withoutResponse(read, name, { object, path: at }));
   }
+  found.push(...serverOrderWarnings(read, spec, object, global));
   if (!global.every((side) => side.keepsPath)) return found;
   const route = { object, isRadix: spec.routerKind === 'RadixTree', rewrite: 'rewriteTarget' };
   return [...found, ...idleLimits(read, uses, route)].slice(0, maxFindings);
+}
+
+function serverOrderWarnings(
+  read: Reader,
+  spec: HttpServerSpec,
+  object: Origin,
+  global: readonly Traits[],
+): Diagnostic[] {
+  const before = global.length === 0 ? [] : [`GlobalFilter/${object.namespace}/${spec.globalFilter}`];
+  const found = before.length === 0 ? [] : orderWarnings(read, { before }, { object, path: 'spec.globalFilter' });
+  const isComplete = spec.globalFilter === '' || global.length > 0;
+  for (const [name, { at, paths }] of usesOf(spec)) {
+    if (found.length >= maxFindings) break;
+    const backend = `Pipeline/${object.namespace}/${name}`;
+    if (![...global, ...read.get(traitsCell, backend)].some(({ dependsOnRoute }) => dependsOnRoute)) continue;
+    const skipsPreflights = paths.every(({ methods }) => methods.length > 0 && !methods.includes('OPTIONS'));
+    const own = orderWarnings(read, { before, backend, skipsPreflights, isComplete }, { object, path: at });
+    found.push(...own.filter(({ message }) => !found.some((known) => known.message === message)));
+  }
+  return found;
 }
 
 /** As in Easegress, `rewriteTarget` replaces a prefix as text, so the slash after the prefix stays. */

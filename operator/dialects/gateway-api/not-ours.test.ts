@@ -10,3 +10,11 @@ it('counts a route as ours if a ServiceMesh has its parent', () => {
   expect(why(route('stock'))).toBeNull();
   expect(why(route('rates'))).toContain('Service default/rates, which no ServiceMesh has');
 });
+
+it('does not send the routes of an internal class to the shared address without a word', () => {
+  const gateway = rawObject('Gateway', 'a', { gatewayClassName: 'envoy-internal' });
+  const server = rawObject('HTTPServer', 'a', { className: 'private' });
+  const why = whyNotOurs([gateway, server], optionsOf());
+  expect(why(gateway)).toContain('`gatewayClassName: easegress-separate`');
+  expect(why(server)).toContain('as private as');
+});

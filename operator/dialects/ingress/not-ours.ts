@@ -7,11 +7,13 @@ import { defaultClassAnnotation } from './resources/class.ts';
 import { hasNginxClass } from './nginx/annotations/class.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { exposureCaveat } from '#operator/resources/class-name.ts';
 
 export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingressOfFiles }: ReadOptions): WhyNotOurs {
   const classes = new Map(objects.filter(({ kind }) => kind === 'IngressClass').map((one) => [one.name, one]));
   const standard = defaultOf([...classes.values()]);
-  const right = `set \`ingressClassName: ${ingress.className}\` to have it served here`;
+  const right = (present?: string): string =>
+    `set \`ingressClassName: ${ingress.className}\` to have it served here${exposureCaveat(present)}`;
   const recreate = `to have it served here, the class needs \`controller: ${ingress.controller}\``;
   const ofAnother = ({ name, spec }: RawObject): string | null => {
     const { controller } = spec;
@@ -34,18 +36,18 @@ export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingr
             : null
           : ofAnother(ingressClass);
       const both = legacy === undefined ? '' : ` and takes precedence over the annotation ${legacyClassAnnotation}`;
-      const remedy = named === ingress.className ? recreate : right;
+      const remedy = named === ingress.className ? recreate : right(named);
       return reason === null ? null : `${reason}${both}; ${remedy}`;
     }
     if (legacy !== undefined) {
       if (legacy === ingress.className) return null;
-      return `the annotation ${legacyClassAnnotation} says ${quotedClass(legacy)}; ${right}`;
+      return `the annotation ${legacyClassAnnotation} says ${quotedClass(legacy)}; ${right(legacy)}`;
     }
     if (standard !== null) {
       const reason = ofAnother(standard);
-      return reason === null ? null : `it names no class, and the default ${reason}; ${right}`;
+      return reason === null ? null : `it names no class, and the default ${reason}; ${right(standard.name)}`;
     }
-    return ingress.classless ? null : `it names no class, and no IngressClass is the default one; ${right}`;
+    return ingress.classless ? null : `it names no class, and no IngressClass is the default one; ${right()}`;
   };
 
   return (object) => (hasNginxClass(object, ingress.nginx) ? null : ofIngress(object));

@@ -47,6 +47,7 @@ it.each([
 });
 
 it.each([
+  ['TypeScript', 'Custom'],
   ['Wasm', 'WasmHost'],
   ['Compress', '`compression`'],
 ])('leads from the kind %s to %s', (kind, meant) => {

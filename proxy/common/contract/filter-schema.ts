@@ -4,6 +4,7 @@
 import type { z } from 'zod';
 import type { AccessFields, AccessGroup } from './access.ts';
 import type { Authentication } from './authentication.ts';
+import type { Placement } from './placement.ts';
 
 export interface PoolUse {
   /** The pool's path in the spec, such as `pools[0]`. */
@@ -74,6 +75,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
    * (`reached`), or `always`.
    */
   readonly decorates?: 'reached' | 'always';
+  /** Where in a flow it works, for warnings about other places. */
+  readonly placement?: (spec: z.infer<S>) => Placement;
   /** The filter implements `renderError`, and so has an effect even if the flow never reaches it. */
   readonly rendersErrors?: true;
   /** For a filter with a role: whether it may change the method or the path of a request. */

@@ -30,6 +30,7 @@ export const bodyReplacerSchema = defineFilterSchema({
   results: [],
   events: ['encoded', ...compressionEvents],
   role: 'adaptor',
+  placement: () => ({ afterCall: 'servers may compress their responses, which then stay unchanged' }),
   access: harmless('replacements', 'once', 'contentTypes', 'compression'),
   status: 'stable',
   untrusted: 'yes',

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { each, noDirection, weakerIfUnset } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { integer } from '#proxy/common/primitives/schema/fields.ts';
+import { beforeCall } from '#proxy/common/contract/placement.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 
 const fields = [
@@ -33,6 +34,7 @@ export const certExtractorSchema = defineFilterSchema({
   }),
   results: [],
   role: 'adaptor',
+  placement: beforeCall,
   access: { ...each(noDirection, 'certIndex', 'target', 'field'), headerKey: weakerIfUnset },
   status: 'stable',
   untrusted: 'yes',

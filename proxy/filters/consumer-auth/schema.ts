@@ -56,6 +56,9 @@ export const consumerAuthSchema = defineFilterSchema({
     ...each(weakerIfSet, 'allowPreflights', 'forwardKey'),
   },
   role: 'guard',
+  placement: ({ allowPreflights, keyFrom }) => ({
+    preflights: !allowPreflights && keyFrom.every(({ query }) => query === undefined) && 'refuses',
+  }),
   identifies: true,
   removedHeaders: ({ consumerHeader }) => [consumerHeader],
   authentication: ({ consumerHeader }) => ({ userHeaders: [consumerHeader] }),

@@ -65,6 +65,7 @@ export const corsAdaptorSchema = defineFilterSchema({
   results: ['preflighted', 'rejected'],
   answers: ['preflighted'],
   role: 'responder',
+  placement: () => ({ preflights: 'answers', afterCall: 'the server also gets preflights and refused requests' }),
   decorates: 'always',
   guesses: { cors: '' },
   access: group(noDirection, {

@@ -51,6 +51,7 @@ export const customSchema = defineFilterSchema({
   runsModule: true,
   checkedOnLoad: () => 'that the module of a Custom filter loads and accepts its `spec`',
   access: { ...harmless('timeout'), ...each(noDirection, 'module', 'spec') },
+  guesses: { typescript: 'module', javascript: 'module', script: 'module', lua: 'module', plugin: 'module' },
   status: 'stable',
   identifies: true,
   untrusted: 'yes',

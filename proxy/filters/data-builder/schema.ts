@@ -7,6 +7,7 @@ import {
   namespacesRead,
   paramsRead,
   templateFields,
+  readsClaims,
 } from '#proxy/toolkit/template/http/template-schema.ts';
 
 export const dataBuilderSchema = defineFilterSchema({
@@ -21,6 +22,7 @@ export const dataBuilderSchema = defineFilterSchema({
   }),
   results: ['buildErr'],
   role: 'adaptor',
+  placement: readsClaims,
   access: each(noDirection, 'dataKey', 'template', 'leftDelim', 'rightDelim'),
   status: 'stable',
   untrusted: 'yes',

@@ -21,6 +21,10 @@ export const fallbackSchema = defineFilterSchema({
   results: ['fallback', 'responseNotFound'],
   answers: ['fallback'],
   role: 'adaptor',
+  placement: () => ({
+    replacesResponse: true,
+    needsResponse: 'lead a `jumpIf` of a Proxy to it, or use a Mock or ErrorPages',
+  }),
   neverPasses: () => true,
   access: harmless('mockCode', 'mockHeaders', 'mockBody'),
   withoutValue: (spec) => ({ spec: { ...spec, mockBody: '' }, effect: 'the response has no body' }),

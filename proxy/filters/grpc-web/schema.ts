@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { beforeCall } from '#proxy/common/contract/placement.ts';
 
 export const grpcWebSchema = defineFilterSchema({
   kind: 'GRPCWeb',
@@ -7,6 +8,7 @@ export const grpcWebSchema = defineFilterSchema({
   spec: z.strictObject({}),
   results: [],
   role: 'adaptor',
+  placement: beforeCall,
   access: {},
   status: 'stable',
   untrusted: 'yes',

@@ -7,6 +7,7 @@ import { list, regexpField, requiredText, text } from '#proxy/common/primitives/
 import { namesSource, sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { customDataSource } from '#proxy/toolkit/shared-data/custom-data.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { beforeCall } from '#proxy/common/contract/placement.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { readTable } from './table.ts';
 
@@ -38,6 +39,7 @@ export const headerLookupSchema = defineFilterSchema({
   spec,
   results: [],
   role: 'adaptor',
+  placement: beforeCall,
   access: { ...each(noDirection, 'headerKey', 'data', 'etcdPrefix', 'pathRegExp'), headerSetters: weakerIfUnset },
   status: 'stable',
   identifies: true,

@@ -3,6 +3,7 @@ import { harmless } from '#proxy/common/contract/access.ts';
 import { list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { lacks } from '#proxy/common/primitives/schema/syntax.ts';
+import { beforeCall } from '#proxy/common/contract/placement.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 
 const spec = z.strictObject({
@@ -24,6 +25,7 @@ export const headerToJsonSchema = defineFilterSchema({
   spec,
   results: ['jsonEncodeDecodeErr', 'bodyReadErr'],
   role: 'adaptor',
+  placement: beforeCall,
   access: harmless('headerMap'),
   status: 'stable',
   untrusted: 'yes',

@@ -37,6 +37,7 @@ export const kafkaMqttSchema = defineFilterSchema({
   }),
   results: ['getDataFailed', 'sendErr'],
   role: 'forwarder',
+  placement: () => ({ packetType: 'Publish' }),
   access: {
     ...harmless('backend', 'key', 'partitioner', 'acks', 'mqtt'),
     topic: { ...harmless('default'), dynamic: weakerIfSet },

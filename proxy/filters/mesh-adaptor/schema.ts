@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { harmless } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list } from '#proxy/common/primitives/schema/fields.ts';
+import { beforeCall } from '#proxy/common/contract/placement.ts';
 import { headerEditAccess } from '#proxy/toolkit/fields/header-access.ts';
 import { headerEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
 import { checkMatcher } from '#proxy/toolkit/pools/pool-rules.ts';
@@ -24,6 +25,7 @@ export const meshAdaptorSchema = defineFilterSchema({
   spec,
   results: [],
   role: 'adaptor',
+  placement: beforeCall,
   access: { serviceCanaries: { ...harmless('filter'), header: headerEditAccess } },
   status: 'stable',
   untrusted: 'yes',

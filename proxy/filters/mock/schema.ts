@@ -53,6 +53,7 @@ export const mockSchema = defineFilterSchema({
   results: ['mocked'],
   answers: ['mocked'],
   role: 'responder',
+  placement: ({ rules }) => ({ replacesResponse: rules.some(({ code }) => code >= 400) }),
   refusals: ({ rules }) => rules.filter(refuses),
   refusedPaths: ({ rules }) =>
     rules.filter(refuses).map(({ match }) => ({ exact: match.path, prefix: match.pathPrefix })),

@@ -36,6 +36,7 @@ export const mqttClientAuthSchema = defineFilterSchema({
       ? checkOneLine(base64)
       : [['is not a SHA-256 hash; expected 64 hex digits']],
   role: 'guard',
+  placement: () => ({ packetType: 'Connect' }),
   access: { salt: noDirection, auth: credentials },
   status: 'stable',
   untrusted: 'yes',

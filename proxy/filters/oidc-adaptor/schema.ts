@@ -138,6 +138,7 @@ export const oidcAdaptorSchema = defineFilterSchema({
   spec,
   results: ['oidcFiltered'],
   role: 'guard',
+  placement: ({ publicPaths = [] }) => ({ preflights: publicPaths.length === 0 && 'refuses' }),
   guesses: { oidc: '', openidconnect: '' },
   access: {
     ...harmless('postLogoutRedirectURI', 'logUser'),

@@ -116,6 +116,7 @@ export const rateLimiterSchema = defineFilterSchema({
   results: ['rateLimited'],
   events: ['refused', 'delayed', 'crowded', 'anonymous', 'would_refuse'],
   role: 'guard',
+  placement: ({ policies }) => ({ readsClaims: policies.some(({ limitBy }) => limitBy?.claim !== undefined) }),
   refusals: (limiter) => (limiter.mode === 'log' ? [] : [limiter]),
   // Proxies that do not know `mode` would enforce the limits.
   forOlderProxy: (limiter, minor) => (limiter.mode === 'log' && minor < 25 ? limitsNothing : limiter),

@@ -13,6 +13,7 @@ import {
   onlyGroups,
   literalBody,
 } from '#proxy/common/primitives/schema/syntax.ts';
+import { beforeCall } from '#proxy/common/contract/placement.ts';
 import { codingFields, checkCoding } from '#proxy/toolkit/compression/coding-schema.ts';
 import { headerEditAccess } from '#proxy/toolkit/fields/header-access.ts';
 import { headerEditSchema, sourcedHeaderEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
@@ -23,6 +24,7 @@ import {
   namespacesRead,
   paramsRead,
   templateFields,
+  readsClaims,
 } from '#proxy/toolkit/template/http/template-schema.ts';
 import { checkGroups, hostField } from '#proxy/toolkit/fields/url-schema.ts';
 
@@ -114,6 +116,7 @@ export const requestAdaptorSchema = defineFilterSchema({
   spec,
   results: ['decompressFailed', 'compressFailed', 'signFailed', 'buildErr'],
   role: 'adaptor',
+  placement: (fields) => ({ ...beforeCall(), ...readsClaims(fields) }),
   printsRequestHeaders: true,
   changesPath: ({ method, path, template }) => Boolean(method) || path !== undefined || Boolean(template),
   removedHeaders: ({ header }) => [...(header?.del ?? []), ...Object.keys(header?.set ?? {})],

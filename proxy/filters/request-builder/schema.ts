@@ -2,12 +2,14 @@ import { z } from 'zod';
 import { each, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
+import { beforeCall } from '#proxy/common/contract/placement.ts';
 import {
   checkSource,
   namespacesRead,
   paramsRead,
   templateFields,
   builtFields,
+  readsClaims,
 } from '#proxy/toolkit/template/http/template-schema.ts';
 import { unescapedUrlValue } from './url-values.ts';
 
@@ -28,6 +30,7 @@ export const requestBuilderSchema = defineFilterSchema({
   }),
   results: ['buildErr'],
   role: 'adaptor',
+  placement: (fields) => ({ ...beforeCall(), ...readsClaims(fields) }),
   printsRequestHeaders: true,
   changesPath: () => true,
   access: { ...harmless('protocol'), ...each(noDirection, 'sourceNamespace', 'template', 'leftDelim', 'rightDelim') },

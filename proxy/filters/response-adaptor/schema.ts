@@ -39,6 +39,11 @@ export const responseAdaptorSchema = defineFilterSchema({
   }),
   results: ['responseNotFound', 'compressFailed', 'decompressFailed', 'buildErr'],
   role: 'adaptor',
+  placement: ({ finalHeader, header, body, template, compress, decompress }) => ({
+    needsResponse:
+      (finalHeader === undefined || [header, body, template, compress, decompress].some(Boolean)) &&
+      'run it after the filter that responds, or only set `finalHeader`',
+  }),
   decorates: 'reached',
   access: {
     ...harmless('body', 'compress', 'decompress'),

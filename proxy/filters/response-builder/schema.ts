@@ -8,6 +8,7 @@ import {
   paramsRead,
   templateFields,
   builtFields,
+  readsClaims,
 } from '#proxy/toolkit/template/http/template-schema.ts';
 
 const output = z.object({ statusCode: z.string().regex(/^[2-5]\d\d$/, 'one from 200 to 599'), ...builtFields });
@@ -22,6 +23,7 @@ export const responseBuilderSchema = defineFilterSchema({
   }),
   results: ['buildErr'],
   role: 'responder',
+  placement: readsClaims,
   access: { ...harmless('protocol'), ...each(noDirection, 'sourceNamespace', 'template', 'leftDelim', 'rightDelim') },
   status: 'stable',
   untrusted: 'yes',

@@ -7,6 +7,7 @@ import {
   namespacesRead,
   paramsRead,
   templateFields,
+  readsClaims,
 } from '#proxy/toolkit/template/http/template-schema.ts';
 
 /** Results that a template can choose. */
@@ -18,6 +19,7 @@ export const resultBuilderSchema = defineFilterSchema({
   spec: z.strictObject(templateFields),
   results: ['unknown', 'buildErr', ...builtResults],
   role: 'adaptor',
+  placement: readsClaims,
   access: each(noDirection, 'template', 'leftDelim', 'rightDelim'),
   status: 'stable',
   untrusted: 'yes',

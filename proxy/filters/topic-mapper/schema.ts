@@ -48,6 +48,7 @@ export const topicMapperSchema = defineFilterSchema({
   spec,
   results: ['MQTTTopicMapFailed'],
   role: 'adaptor',
+  placement: () => ({ packetType: 'Publish' }),
   access: harmless('matchIndex', 'route', 'policies', 'setKV'),
   status: 'stable',
   untrusted: 'yes',

@@ -56,6 +56,11 @@ export const validatorSchema = defineFilterSchema({
   results: ['invalid', 'metadataServed'],
   events: ['unavailable'],
   role: 'guard',
+  placement: ({ jwt, oauth2, basicAuth, headers = {} }) => {
+    // A load balancer may add other required headers to every request.
+    const needsKey = Object.keys(headers).some((name) => /^authorization$|api-?key/i.test(name));
+    return { preflights: (needsKey || (jwt ?? oauth2 ?? basicAuth) !== undefined) && 'refuses' };
+  },
   guesses: {
     jwt: 'jwt',
     jwtauth: 'jwt',

@@ -6,6 +6,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { type Cover, coverFindings, coverOf } from '#operator/compile/pipelines/global-filters.ts';
 import { missingGroups } from '#operator/compile/routes/group-warnings.ts';
+import { orderWarnings } from '#operator/compile/routes/order-warnings.ts';
 import { classOwner, targetKey } from '#operator/compile/targets.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 import { filtersAnnotation } from '../resources/filters-annotation.ts';
@@ -30,7 +31,11 @@ export function attachmentsOf(read: Reader, object: Origin, spec: IngressSpec): 
     spec.defaultBackend === null &&
     spec.rules.length > 0 &&
     spec.rules.every(({ paths }) => paths.length > 0 && paths.every(({ challenge }) => challenge));
-  const diagnostics = [...(isSolver ? [] : coverFindings(cover, object)), ...groupWarnings(read, object, spec)];
+  const diagnostics = [
+    ...(isSolver ? [] : coverFindings(cover, object)),
+    ...groupWarnings(read, object, spec),
+    ...(isSolver ? [] : misplaced(read, object, spec, cover)),
+  ];
   const own = spec.filters?.map((reference) => {
     const found = attachedNamed(read, reference, { object, path });
     diagnostics.push(
@@ -54,6 +59,32 @@ function groupWarnings(read: Reader, object: Origin, { rules, filters }: Ingress
     return missingGroups(read, { kind: backend.kind, name: backend.name }, [{ regexp }], place);
   });
   return [...attached, ...backends];
+}
+
+const byAnnotation = {
+  cors: { title: 'the CORS of the annotations', owner: 'annotations', preflights: 'answers' },
+  password: { title: 'the annotation `auth-type`', owner: 'annotations', preflights: 'refuses' },
+} as const;
+
+/** Warnings about the order of the filters around the paths. */
+function misplaced(read: Reader, object: Origin, { rules, filters, nginx }: IngressSpec, cover: Cover): Diagnostic[] {
+  const keyOf = ({ kind, name }: { kind: string; name: string }): string => `${kind}/${object.namespace}/${name}`;
+  const backends = rules.flatMap(({ paths }) =>
+    paths.flatMap(({ backend }) => (backend.kind === 'Pipeline' ? keyOf(backend) : [])),
+  );
+  if (filters === null || cover.length + filters.length + backends.length === 0) return [];
+  const route = nginx?.route;
+  const answersPreflights = route?.steps.some(({ when }) => when?.some(({ equals }) => equals === 'OPTIONS'));
+  const needsPassword = route?.satisfyAny === false && route.authentication.some(({ kind }) => kind === 'Validator');
+  const before = [
+    ...cover.map(({ key }) => key),
+    ...(answersPreflights ? [byAnnotation.cors] : []),
+    ...(needsPassword ? [byAnnotation.password] : []),
+    ...filters.map(keyOf),
+  ];
+  const place = { object, path: filters.length === 0 ? '' : path };
+  const found = [undefined, ...new Set(backends)].flatMap((backend) => orderWarnings(read, { before, backend }, place));
+  return [...new Map(found.map((one) => [one.message, one])).values()];
 }
 
 /** The fields of a path that runs these pipelines in order. If one is null, the path answers 503. */

@@ -12,6 +12,8 @@ import { compilePipeline, pipelineCell } from '#operator/compile/pipelines/pipel
 import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
 import { hasErrors, notFound } from '#operator/compile/tenancy/references.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
+import { orderWarnings } from '#operator/compile/routes/order-warnings.ts';
+import { keyOf } from '#operator/resources/object.ts';
 
 export interface RoutePipeline extends Output {
   /** Null if the route answers 503. */
@@ -39,6 +41,10 @@ export function routePipeline(read: Reader, route: FunctionRoute, source: Source
     ...one,
     path: one.path.replace(/\.filters\[\d+\](\.revisions.*)?/, ''),
   }));
+  if (before !== null)
+    diagnostics.push(
+      ...orderWarnings(read, { before: [keyOf(before.source.origin)] }, { object: origin, path: referencePath }),
+    );
   const [own, ...pools] = made.units;
   if (own?.unit.kind !== 'pipeline') return closed(diagnostics);
   const content = joined(before?.content, withMethods(own.unit.content, route));

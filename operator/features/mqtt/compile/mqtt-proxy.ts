@@ -21,6 +21,8 @@ import { shortNameWarning } from '#operator/compile/upstreams/short-names.ts';
 import { reachOf } from '#operator/compile/tenancy/servers.ts';
 import { optionalText } from '#operator/compile/pipelines/values.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { filtersOf } from '#operator/compile/routes/route-checks.ts';
 
 /** Whether the cluster has one proxy, with a persistent volume for SQLite stores. Key: ``. */
 export const mqttVolumeInput: InputKind<boolean> = { name: 'mqtt-volume', level: 0, absent: false };
@@ -109,6 +111,7 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
     const key = `${origin.namespace}/${pipeline}`;
     service.pipelines[when.packetType] = unitName('pipeline', key);
     const state = read.get(pipelineStateCell, `Pipeline/${key}`);
+    found.push(...idleFilters(read, origin, spec.rules, index));
     if (state === 'sound') continue;
     const effect = `, so ${when.packetType} packets are refused`;
     const [code, fault] =
@@ -174,4 +177,16 @@ function inlineKeys(read: Reader, { certificate }: MqttProxySpec, origin: Origin
   const message =
     'everyone who may read this object can read the keys in `certificate`; put each key and its certificate into a Secret, and refer to it in `certificateRefs`';
   return [diagnostic('InlineKey', origin, 'spec.certificate', message)];
+}
+
+/** Warns about the filters of a rule's pipeline that act on packets which no rule sends to that pipeline. */
+function idleFilters(read: Reader, origin: Origin, rules: MqttProxySpec['rules'], index: number): Diagnostic[] {
+  const name = rules[index]?.pipeline ?? '';
+  const types = new Set(rules.filter(({ pipeline }) => pipeline === name).map(({ when }) => when.packetType));
+  return filtersOf(read, { ...origin, kind: 'Pipeline', name }).flatMap(({ kind, spec }) => {
+    const wanted = filterSchemas.get(kind)?.placement?.(spec).packetType;
+    if (wanted === undefined || types.has(wanted)) return [];
+    const message = `the ${kind} of Pipeline ${name} only acts on ${wanted} packets, and passes all others; use it in the rule for ${wanted}`;
+    return diagnostic('FilterMisplaced', origin, `spec.rules[${index}].pipeline`, message);
+  });
 }

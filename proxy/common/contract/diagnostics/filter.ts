@@ -37,6 +37,12 @@ export const filterDiagnostics = {
     remedy:
       'Move it there, or attach a Pipeline or BackendPolicy to your own Ingresses. Until then this entry covers no route.',
   },
+  FilterMisplaced: {
+    severity: 'warning',
+    title: 'Filter cannot work in this place',
+    cause: 'The filter runs too early or too late in its flow or route.',
+    remedy: "Move it as the message says. To replace good responses on purpose, give the call `jumpIf: { '': NODE }`.",
+  },
   FolderNotFound: {
     severity: 'warning',
     title: 'Folder to serve not found',

@@ -45,8 +45,8 @@ const groupInHeader = /^\$[12]$|[/=]\$[1-9](?![\w$.,])/;
 export const groupInPath = /\$[1-9]|\$\{[a-z\d]\w{0,80}\}/;
 
 const ofOtherGateways = [
-  // Kong: `$(headers.host)`, `{vault://env/key}`.
-  /\$\([a-z_][^()]{0,120}\)|\{vault:\/\/[^{}]{1,120}\}/,
+  // Kong: `$(headers.host)`.
+  /\$\([a-z_][^()]{0,120}\)/,
   // Spring: `${app.name}`, and `$\{segment}` in a rewrite.
   /\$\{[a-z][\w-]{0,80}\.[^{}]{1,120}\}|\$\\\{\w{1,80}\}/,
   // Envoy: `%REQ(x-id)%`, `%START_TIME%`. HAProxy: `%[src]`.
@@ -58,7 +58,10 @@ const ofOtherGateways = [
 export const parameter = /(?<=\/):[a-z_]\w*(?=\/|$)/i;
 
 export function literalText(remedy: string) {
-  return lacks([template, variable, groupInHeader, ...ofOtherGateways], `is sent as it is; ${remedy}`);
+  return firstOf(
+    lacks([/\{vault:\/\/[^{}]{1,120}\}/], 'is sent as it is; take a credential from a Secret with `valueFrom`'),
+    lacks([template, variable, groupInHeader, ...ofOtherGateways], `is sent as it is; ${remedy}`),
+  );
 }
 
 export function literalBody(remedy: string) {
@@ -133,7 +136,7 @@ export function literalPath({ prefix, regexp, isExact = false }: PathFields): { 
   const remedyFor = (path: string): string => {
     const start = prefixBeforeStar(path);
     if (start !== null) return `use \`${prefix}: ${start}\``;
-    if (/\?\w+=/.test(path)) return 'leave the query out, because it is no part of the path';
+    if (/\?\w+=/.test(path)) return 'the query is no part of the path, so test it with a condition of its own';
     if (regexp === undefined || path.includes(',/')) return 'write each path in full, in an entry of its own';
     const expression = expressionOf(path, isExact);
     return `use \`${regexp}${expression === null ? '' : `: ${expression}`}\``;
@@ -152,7 +155,7 @@ export function literalPath({ prefix, regexp, isExact = false }: PathFields): { 
 export const plainRegexp = firstOf(
   lacks(
     [/^~\*?(?=[ ^/])|^\/(?=\^)/],
-    'must then be in the text; write the bare expression, with `(?i)` to ignore case',
+    'is matched as ordinary text; write the bare expression, with `(?i)` to ignore case',
   ),
   lacks(
     [/(?<=\/)\{[a-z_]\w*\}|(?<=\w\/)\*(?=\/)/i, parameter],

@@ -1,6 +1,7 @@
 // Fields that filters with a template share, and validation of templates when an object is applied.
 
 import { z } from 'zod';
+import type { Placement } from '#proxy/common/contract/placement.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
 import { TemplateError } from '../errors.ts';
 import { compileTemplate } from '../template.ts';
@@ -85,6 +86,13 @@ export function namespacesRead(
 export function paramsRead(spec: TemplateSpec): string[] {
   const tree = spec.template?.includes('.params.') === true ? treeOf(spec) : null;
   return tree === null ? [] : requiredParams(tree);
+}
+
+export function readsClaims(spec: TemplateSpec): Placement {
+  const tree = spec.template?.includes('.claims.') === true ? treeOf(spec) : null;
+  // A template with a condition or a default may be written for anonymous requests too.
+  if (tree === null || /\b(?:if|with|default|or)\b/.test(tree.source)) return {};
+  return { readsClaims: fieldsOf(tree).some(({ names, fromRoot }) => fromRoot && names[0] === 'claims') };
 }
 
 /** Null if the template has a mistake, which `checkTemplate` reports. */

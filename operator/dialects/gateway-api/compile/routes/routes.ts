@@ -33,6 +33,7 @@ import { matchesOf, type RouteObject } from './matches.ts';
 import { challengeRefusal, type HostShare, hostVerdict } from './route-hosts.ts';
 import { RuleActions } from './rule-actions.ts';
 import { forwardsUnchanged, isSolver } from './solvers.ts';
+import { ruleOrderWarnings } from './order-warnings.ts';
 
 type ParsedRoute = Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>;
 
@@ -212,6 +213,8 @@ function filtersOf(listener: ServedListener): Pick<RuleContent, 'listenerFilters
 function coveredPaths(compiling: Compiling, listener: ServedListener, share: HostShare): PathContent[] {
   const cover = listenerCover(compiling.read, listener);
   compiling.diagnostics.push(...coverFindings(cover, compiling.parsed.source.origin));
+  const route = { origin: compiling.parsed.source.origin, rules: compiling.route.spec.rules };
+  compiling.diagnostics.push(...ruleOrderWarnings(compiling.read, route, listener, cover));
   const closed = compiling.route.spec.rules.map((rule, index) => {
     const found = foreignFindings(compiling.read, compiling.parsed.source.origin, listener, rule);
     compiling.diagnostics.push(...found);

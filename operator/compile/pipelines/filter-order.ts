@@ -1,0 +1,64 @@
+// Finds pairs of filters that run in the wrong order, from the `placement` that their schemas declare. The same rules
+// judge one flow (misplaced-filters.ts) and the pipelines of one route (routes/order-warnings.ts).
+
+import type { Placement } from '#proxy/common/contract/placement.ts';
+import { type KnownFilter, successPath } from './flow-walk.ts';
+import type { FlowContent } from './flow.ts';
+
+/** A filter that a client's request passes if every node succeeds. */
+export interface PlacedFilter extends Placement {
+  /** For messages, such as `Validator token`. */
+  readonly title: string;
+  /** What the caller attributes a warning to: the name of the filter, or the object that has it. */
+  readonly owner: string;
+  readonly verifiesClaims?: boolean | undefined;
+}
+
+export interface WrongOrder {
+  readonly filter: PlacedFilter;
+  readonly other: PlacedFilter;
+  readonly message: string;
+}
+
+export function placementOf(filter: KnownFilter | undefined): Placement {
+  return filter?.schema.placement?.(filter.spec) ?? {};
+}
+
+/** `object` names the object of the flow, for warnings that another object gets. */
+export function placedFilters(
+  flow: FlowContent,
+  filters: ReadonlyMap<string, KnownFilter>,
+  object?: string,
+): PlacedFilter[] {
+  let hasBranched = false;
+  return Array.from(successPath(flow)).flatMap(({ filter: name, namespace, jumpIf }) => {
+    hasBranched ||= Object.entries(jumpIf).some(([result, target]) => result !== '' && target !== 'END');
+    const filter = filters.get(name);
+    if (filter === undefined || namespace !== 'DEFAULT') return [];
+    const { schema, spec } = filter;
+    const placement = placementOf(filter);
+    return {
+      ...placement,
+      // A jump may lead preflights around the filter.
+      ...(hasBranched && placement.preflights === 'refuses' && { preflights: false as const }),
+      title: object === undefined ? `${schema.kind} ${name}` : `the ${schema.kind} of ${object}`,
+      owner: object ?? name,
+      verifiesClaims: schema.authentication?.(spec).verifiesClaims,
+    };
+  });
+}
+
+export function* wrongOrders(filters: readonly PlacedFilter[]): Generator<WrongOrder> {
+  const first = filters.find(({ preflights }) => preflights);
+  const cors = filters.find(({ preflights }) => preflights === 'answers');
+  if (first !== undefined && cors !== undefined && first !== cors) {
+    const message = `${cors.title} runs after ${first.title}, which refuses preflights and other requests without credentials before CORS applies; handle CORS first`;
+    yield { filter: cors, other: first, message };
+  }
+  const other = filters.find(({ verifiesClaims }) => verifiesClaims);
+  if (other === undefined) return;
+  for (const filter of filters.slice(0, filters.indexOf(other))) {
+    const message = `${filter.title} finds no claims, because ${other.title} only verifies them later; swap the two`;
+    if (filter.readsClaims) yield { filter, other, message };
+  }
+}

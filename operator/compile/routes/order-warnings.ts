@@ -1,0 +1,115 @@
+// Warns about filters that are right in their own pipeline, but cannot work among the pipelines of one route. The warning
+// belongs to the route, because the same Pipeline or Filter may suit other routes.
+
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
+import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { type CellKind, levels, type Reader } from '../engine/graph.ts';
+import type { Place } from '../engine/inputs.ts';
+import { filterCell } from '../pipelines/attached.ts';
+import { type PlacedFilter, placedFilters, wrongOrders } from '../pipelines/filter-order.ts';
+import { knownFilters, mayRespond, successPath } from '../pipelines/flow-walk.ts';
+import { responseRemedy } from '../pipelines/misplaced-filters.ts';
+import { globalFilterCell, globalFilterStateCell, pipelineCell } from '../pipelines/pipelines.ts';
+
+export interface RouteChain {
+  /** What runs before the backend, in order: the keys of objects, and what the route's own fields generate. */
+  readonly before: readonly (string | PlacedFilter)[];
+  /** The key of the Pipeline that is the backend. */
+  readonly backend?: string | undefined;
+  /** The route does not match OPTIONS, so preflights skip all filters but those for CORS. */
+  readonly skipsPreflights?: boolean;
+  /** No object outside the chain can add filters to the route. */
+  readonly isComplete?: boolean;
+}
+
+export function orderWarnings(read: Reader, chain: RouteChain, { object, path }: Place): Diagnostic[] {
+  return read
+    .get(chainCell, JSON.stringify(chain))
+    .map((message) => diagnostic('FilterMisplaced', object, path, message));
+}
+
+/**
+ * Routes with the same chain share this cell, and an edit of a pipeline only recompiles them if their warnings change.
+ * Key: a RouteChain as JSON.
+ */
+const chainCell: CellKind<readonly string[]> = {
+  name: 'route-order',
+  level: levels.hosts,
+  same: sameValue,
+  compute: (key, read) => chainProblems(read, JSON.parse(key) as RouteChain),
+};
+
+const maxProblems = 8;
+
+/** The messages name no filters, because a GlobalFilter may belong to another tenant. */
+export function chainProblems(read: Reader, { before, backend, skipsPreflights, isComplete }: RouteChain): string[] {
+  const found: string[] = [];
+  let mayVerify = isComplete !== true;
+  const placed = [...before, ...(backend === undefined ? [] : [backend])].flatMap((key, index) => {
+    if (typeof key !== 'string') return [key];
+    const content = contentOf(read, key);
+    mayVerify ||= content === undefined;
+    if (content === undefined) return [];
+    const title = key.replace('/', ' ');
+    const filters = knownFilters(content);
+    const own = placedFilters(content.flow, filters, title);
+    for (const { filter } of successPath(content.flow)) {
+      const schema = filters.get(filter)?.schema;
+      if (schema?.forPackets)
+        found.push(
+          `the ${schema.kind} of ${title} only works on MQTT packets, so requests get 500; use it in an MQTTProxy`,
+        );
+    }
+    if (index < before.length) found.push(...stopsRequests(content, key));
+    mayVerify ||= [...filters.values()].some(({ schema, spec }) => schema.authentication?.(spec).verifiesClaims);
+    // A GlobalFilter may cover routes with and without tokens.
+    const reader = key === backend && !mayVerify ? own.find(({ readsClaims }) => readsClaims) : undefined;
+    if (reader !== undefined)
+      found.push(
+        `${reader.title} finds no claims, because no filter of this route verifies a token; put a Validator with \`jwt\` or an OIDCAdaptor before it`,
+      );
+    return own;
+  });
+  for (const { filter, other, message } of wrongOrders(placed)) {
+    // Within one object, that object has the warning.
+    if (filter.owner !== other.owner && !(skipsPreflights && filter.preflights)) found.push(message);
+  }
+  return [...new Set(found)].slice(0, maxProblems);
+}
+
+/** Undefined if the object is missing or invalid, or is a GlobalFilter that stops no request before the backend. */
+function contentOf(read: Reader, key: string): PipelineContent | undefined {
+  let units;
+  if (key.startsWith('GlobalFilter/')) {
+    const { before, fallthrough } = read.get(globalFilterStateCell, key);
+    units = before === null || fallthrough.beforePipeline ? [] : read.get(globalFilterCell, key).pipelines;
+  } else {
+    ({ units } = key.startsWith('Filter/')
+      ? read.get(filterCell, unitName('pipeline', key))
+      : read.get(pipelineCell, key));
+  }
+  const unit = units[0]?.unit;
+  return unit?.kind === 'pipeline' ? unit.content : undefined;
+}
+
+/** Finds why no request gets past a pipeline that runs before the backend. */
+function* stopsRequests(content: PipelineContent, key: string): Generator<string> {
+  const { flow } = content;
+  const filters = knownFilters(content);
+  const title = key.replace('/', ' ');
+  const path = Array.from(successPath(flow));
+  // A GlobalFilter gets this warning itself.
+  for (const node of key.startsWith('GlobalFilter/') ? [] : path) {
+    const remedy = responseRemedy(node, flow.slice(0, flow.indexOf(node)), filters);
+    if (remedy !== null)
+      yield `the ${filters.get(node.filter)?.schema.kind} of ${title} runs before the backend has responded, so requests get 503; ${remedy}`;
+  }
+  const last = path.at(-1);
+  const isPlain = path.every(
+    ({ filter }) => !mayRespond(filters.get(filter)) && !filters.get(filter)?.schema.results.includes('result0'),
+  );
+  if (isPlain && last !== undefined && (last !== flow.at(-1) || last.jumpIf[''] === 'END'))
+    yield `in ${title}, accepted requests stop at END and get 503; lead them past the last node of \`flow\`, and only refused ones to END`;
+}

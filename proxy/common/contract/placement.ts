@@ -1,0 +1,22 @@
+// What a filter's schema declares about the places of a flow in which the filter works. The operator warns about other
+// places from these facts alone, and so need not know any kind of filter by name.
+
+export interface Placement {
+  /** It ends the flow with `responseNotFound` if there is no response yet. The text is the remedy. */
+  readonly needsResponse?: string | false;
+  /** It replaces the response, and is meant for calls that have failed or must not be made. */
+  readonly replacesResponse?: boolean;
+  /** It prepares a call to a server. The text says what happens if it runs after the last call. */
+  readonly afterCall?: string;
+  /** It `answers` CORS preflights, or `refuses` them because they carry no credentials. */
+  readonly preflights?: 'answers' | 'refuses' | false;
+  /** It needs the claims that an earlier filter has verified. */
+  readonly readsClaims?: boolean;
+  /** The only MQTT packets on which it acts. */
+  readonly packetType?: 'Connect' | 'Publish';
+}
+
+/** For a filter that only changes the request. */
+export function beforeCall(): Placement {
+  return { afterCall: 'no server gets its changes' };
+}
