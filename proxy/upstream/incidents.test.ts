@@ -71,7 +71,9 @@ async function start(pods: Pod[], content: Partial<UpstreamContent>, { name = 'u
     const sent = Object.assign(new Answer(), {
       hasStandby: content.hasStandby === true,
       attempts: 1,
-      repeated: (): void => void sent.attempts++,
+      repeated(): void {
+        sent.attempts++;
+      },
     });
     sent.call = upstream.send(makeRequest({ headers: HeaderList.of(['Cookie', cookie]) }), sent);
     rest.defer(() => sent.call?.cancel(clientLeft));

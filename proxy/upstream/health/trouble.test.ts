@@ -45,10 +45,12 @@ it('sees no common trouble in one timeout of a single server that has answered l
   expect(trouble.isCommon('a', new Set('a'))).toBe(false);
 });
 
-it('never excuses a minority of the servers, in any order of calls', () => {
+it('never excuses a minority of the servers, in any order of calls', async () => {
   const calls = fc.array(fc.constantFrom('A', 'B', 'c', 'd', 'e', '.'), { maxLength: 60 });
-  fc.assert(
-    fc.property(calls, (order) => void expect(play(order.join('')).isCommon('a', new Set('abcde'))).toBe(false)),
+  await fc.assert(
+    fc.property(calls, (order) => {
+      expect(play(order.join('')).isCommon('a', new Set('abcde'))).toBe(false);
+    }),
   );
 });
 
