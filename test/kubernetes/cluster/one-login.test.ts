@@ -7,15 +7,20 @@ import { readFileSync } from 'node:fs';
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { load } from 'js-yaml';
 import type { Page } from 'playwright-core';
 import { expect, inject, it } from 'vitest';
 import { shellBlocks } from '#hack/check/readme-run.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { administer, startKeycloak } from '#test/interop/logins/keycloak.ts';
 import { launchChromium } from '#test/support/clients/console-browser.ts';
+import { object, pipeline } from '#test/support/fixtures/manifests.ts';
 import { command, kubectl, proxyAddress } from '#test/support/kubernetes/cluster.ts';
 import { reservePort } from '#test/support/ports.ts';
 
-const blocks = shellBlocks(readFileSync('docs/guides/one-login.md', 'utf8')).map(({ text }) => text);
+const guide = readFileSync('docs/guides/one-login.md', 'utf8');
+const [secondTeam, cors] = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text = '']) => load(text)) as [Mapping, Mapping[]];
+const blocks = shellBlocks(guide).map(({ text }) => text);
 const tools = ['wiki', 'chat', 'ci', 'git', 'grafana', 'alerts', 'logs', 'docs', 'tickets', 'vault'];
 const inTools = (...args: string[]) => command('kubectl', ['--namespace', 'tools', ...args]);
 
@@ -47,6 +52,20 @@ async function standInForPod(run: AsyncDisposableStack): Promise<string> {
   };
   await command('kubectl', ['apply', '-f', '-'], JSON.stringify(slice));
   return `http://${host}:${port}`;
+}
+
+const loginOfGuide = async (): Promise<Mapping> => JSON.parse(await inTools('get', 'pipeline/login', '-o', 'jsonpath={.spec.filters[0]}'));
+const apply = (namespace: string, one: object) => command('kubectl', ['-n', namespace, 'apply', '-f', '-'], JSON.stringify(one));
+
+async function addSecondTeam(keycloak: string): Promise<void> {
+  const [clientSecret, { clientId, redirectURI }] = ['the-secret-of-the-second-team', secondTeam];
+  await administer(keycloak, '/staff/clients', { clientId, secret: clientSecret, redirectUris: [redirectURI] });
+  await runBlock(blocks[0]?.replaceAll('tools', 'second-team'));
+  const from = [{ group: 'easegress.megaease.com', kind: 'Pipeline', namespace: 'second-team' }];
+  const grant = object('ReferenceGrant', 'second-team', { from, to: [{ group: '', kind: 'Service' }] });
+  await apply('tools', { ...grant, apiVersion: 'gateway.networking.k8s.io/v1beta1' });
+  await apply('second-team', pipeline('login', [{ ...(await loginOfGuide()), ...secondTeam, clientSecret, cookieDomain: undefined }]));
+  await runBlock(blocks[3]?.replaceAll('-n tools', '-n second-team').replace(/in login .*;/, 'in metrics;'));
 }
 
 const open = async (page: Page, tool: string, path = '/') =>
@@ -98,6 +117,24 @@ it('logs in and out once for ten hosts, and follows a removed group', { timeout:
   expect(await statuses(ada)).toEqual(everywhere(200));
   await open(ada, 'git');
   expect(await ada.content()).toContain('admins');
+  await ada.goto('http://chat.corp.example/pages/7');
+  expect(ada.url()).toBe('https://chat.corp.example/pages/7');
+  await open(ada, 'ci', '/callback?code=4f2a&state=77c1');
+  expect(ada.url()).toBe('https://ci.corp.example/callback?code=4f2a&state=77c1');
+
+  run.defer(() => runBlock('kubectl delete namespace second-team --ignore-not-found'));
+  await addSecondTeam(keycloak);
+  const atSecondTeam = () => open(ada, 'metrics').then(() => ada.content(), String);
+  await expect.poll(atSecondTeam, { timeout: 60_000, interval: 1000 }).toContain('ada@corp.example');
+  expect(ada.url()).toBe('https://metrics.corp.example/');
+
+  await open(ada, 'wiki');
+  const callOtherHost = () =>
+    ada.evaluate(`fetch('https://git.corp.example/api', { method: 'PUT', credentials: 'include' }).then(({ status }) => status, () => 'refused')`);
+  expect(await callOtherHost()).toBe('refused');
+  await apply('tools', pipeline('login', [...cors, await loginOfGuide()]));
+  await expect.poll(callOtherHost, { timeout: 30_000, interval: 1000 }).toBe(200);
+
   const idOf = async (path: string): Promise<string> =>
     JSON.parse(await administer(keycloak, `/staff/${path}`, 'GET'))[0].id;
   await administer(
