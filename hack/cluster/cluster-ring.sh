@@ -33,6 +33,7 @@ fi
   case "$ring $*" in 'cluster ' | cluster*gateway-api* | cluster*mesh*) hack/cluster/gateway-suite.sh ;; esac
   case "$ring $*" in 'cluster ' | cluster*own-code*) hack/install/test-servers/postgres.sh ;; esac
   case "$ring $*" in 'cluster ' | cluster*one-login*) for name in keycloak chromium; do hack/install/test-servers/$name.sh; done ;; esac
+  case "$ring $*" in cluster*one-login*) go -C hack/cluster/tools/gateway-api mod download sigs.k8s.io/gateway-api ;; esac
   case $ring in
     nodes)
       hack/cluster/neighbour.sh network-policies

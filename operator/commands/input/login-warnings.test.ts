@@ -107,6 +107,7 @@ describe('validate', () => {
     [/^warning .*no login can finish, .* a.test\/callback/, tools({ 'a.test/app': 'sso' }, pipeline('sso', [login()]))],
     [/^warning spec.filters.*no login can finish/, site([login()], { outer: [login()] })],
     [/^warning .*cookieDomain: .*protects notcorp.example,/, site([shared], { hosts: [...hosts, 'notcorp.example'] })],
+    [/^warning .*jwt.claims.email: .*email_verified/, site([token({ claims: email })])],
     [/^warning .*claims.email: .*email_verified/, site([login(), claims(email)])],
     [
       /^warning .*\[1\].jwt.claims: .*groups only applies to bearer/,

@@ -59,14 +59,16 @@ function checkRoute(filters: readonly RouteFilter[], isWhole: boolean): void {
 }
 
 function checkEmail(rule: RouteFilter, verifiers: readonly RouteFilter[], all: readonly RouteFilter[]): void {
-  if (rule.judgedClaims?.includes('email') !== true || verifiers.at(-1)?.hasOwnClaimNames === true) return;
+  const judgesEmail = rule.judgedClaims?.includes('email') === true && verifiers.at(-1)?.hasOwnClaimNames !== true;
+  const field = judgesEmail ? 'claims' : rule.tokens?.conditions.find(({ claim }) => claim === 'email')?.field;
+  if (field === undefined) return;
   // The conditions of the Validator that a login runs for tokens do not apply to sessions.
   const required = all.flatMap(({ judgedClaims = [], tokens, isBearer }) =>
-    tokens === undefined || isBearer ? judgedClaims : tokens.conditions.map(({ claim }) => claim),
+    tokens === undefined || (isBearer && judgesEmail) ? judgedClaims : tokens.conditions.map(({ claim }) => claim),
   );
   if (required.includes('email_verified')) return;
   const message = `many providers let users enter any address, and this rule also admits an unverified one; add \`${verifiedEmail}\`, or check \`sub\` or a group if your provider lacks that claim`;
-  rule.warn('SuspiciousValue', 'claims.email', message);
+  rule.warn('SuspiciousValue', `${field}.email`, message);
 }
 
 function checkBearer({ tokens, warn }: RouteFilter, later: readonly RouteFilter[]): void {

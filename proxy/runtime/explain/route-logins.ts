@@ -29,8 +29,8 @@ export interface RouteLogin {
   readonly use: PublicPathUse;
 }
 
-/** The logins that have public paths, with an entry for each of their nodes. */
-export function loginsOf(units: Units, { outer, owner, inner }: Route): RouteLogin[] {
+/** The logins that have public paths, with an entry for each of their nodes. With `head`, only those that list its path. */
+export function loginsOf(units: Units, { outer, owner, inner }: Route, head?: RequestHead): RouteLogin[] {
   const stages = [
     ...outer.map((name) => stageOf(units, name, 'listener')),
     stageOf(units, owner.before ?? '', owner.fallthrough.beforePipeline ? 'fallthrough' : undefined),
@@ -43,20 +43,20 @@ export function loginsOf(units: Units, { outer, owner, inner }: Route): RouteLog
     for (const node of allNodes(flow)) {
       const filter = filterOf(node.filter);
       const { publicPaths = [], verifiesClaims = false } = filter?.schema.authentication?.(filter.spec) ?? {};
-      if (publicPaths.length > 0) {
+      const isListed = head !== undefined && compilePublicPaths(publicPaths)(head.target, head.authority);
+      if (head === undefined ? publicPaths.length > 0 : isListed) {
         const use = publicPathUse({ name, outlook: outlookOf(flow, filterOf, node) }, stages);
         logins.push({ pipeline: name, filter: node.filter, publicPaths, use: mayHaveClaims ? 'public' : use });
       }
-      mayHaveClaims ||= verifiesClaims;
+      mayHaveClaims ||= verifiesClaims && !(isListed && logins.at(-1)?.use === 'public');
     }
   }
   return logins;
 }
 
-/** Clauses to append to the answer of `explain`. Empty unless the request asks for a public path. */
-export function publicPathNotes(logins: readonly RouteLogin[], { target, authority }: RequestHead): string {
+/** Clauses to append to the answer of `explain`. */
+export function publicPathNotes(logins: readonly RouteLogin[]): string {
   const notes = logins
-    .filter(({ publicPaths }) => compilePublicPaths(publicPaths)(target, authority))
     .map(({ filter, use }) =>
       use === 'public'
         ? `; the filter ${filter} passes this path as public`

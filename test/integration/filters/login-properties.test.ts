@@ -124,13 +124,13 @@ const yaml = manifest(...routes.flatMap(objectsOf));
 const units = new Map(compile(objectsFromYaml(yaml)).upserts.map(({ unit }) => [unit.name, unit]));
 const world = run.use(await startWorld({ via: 'in-process', manifests: { 'all.yaml': yaml } }));
 
-function sessionOf({ name }: Route, claims: Mapping): string {
+function sessionOf({ name }: Route, claims: Mapping, lifetime = {}): string {
   const cookies = [...units.values()].flatMap((unit) => {
     const login = unit.kind === 'pipeline' && unit.content.filters.find(({ spec }) => spec['clientId'] === name);
     if (!login) return [];
     const identity = cookieIdentityOf(`${unit.name}/login`, oidcAdaptorSchema.spec.parse(login.spec), secret);
     const session = { accessToken: 'a', idToken: '', userInfo: btoa(JSON.stringify(claims)), until: 2 ** 42 };
-    return new SessionCookies({ ...identity, prepare: () => null }).keep(session) ?? [];
+    return new SessionCookies({ ...identity, prepare: () => null }).keep({ ...session, ...lifetime }) ?? [];
   });
   return `Cookie: ${cookies.map((cookie) => cookie.replace(/;.*/, '')).join('; ')}`;
 }
@@ -165,6 +165,9 @@ async function clientsOf(route: Route): Promise<Client[]> {
       program,
     });
   }
+  // The provider does not refresh this session, so the token decides.
+  const expired = sessionOf(route, { sub: 'ada', groups: users.ada }, { until: 1, refresh: { token: 'r', at: 1, until: 2 ** 42 } });
+  if (route.hasBearer) clients.push({ fields: [expired, await tokenOf({ sub: 'late', groups: users.bob })], groups: users.bob, program: 'late' });
   return [...clients, { fields: [] }, { fields: [ownToken] }];
 }
 

@@ -16,6 +16,7 @@ import { administer, startKeycloak } from '#test/interop/logins/keycloak.ts';
 import { launchChromium } from '#test/support/clients/console-browser.ts';
 import { object, pipeline } from '#test/support/fixtures/manifests.ts';
 import { command, kubectl, proxyAddress } from '#test/support/kubernetes/cluster.ts';
+import { gatewayCrdFolder } from '#test/support/kubernetes/gateway-crds.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 const guide = readFileSync('docs/guides/one-login.md', 'utf8');
@@ -95,6 +96,9 @@ const everywhere = (status: number) => Object.fromEntries(tools.map((tool) => [t
 it('logs in and out once for ten hosts, and follows a removed group', { timeout: 900_000 }, async () => {
   await using run = new AsyncDisposableStack();
   run.defer(() => runBlock(blocks.at(-1)));
+  // The other tests of this cluster install the experimental channel too.
+  const grants = join(gatewayCrdFolder(), '../experimental/gateway.networking.k8s.io_referencegrants.yaml');
+  await command('kubectl', ['apply', '--server-side', '-f', grants]);
   for (const block of blocks.slice(0, -1)) await runBlock(block);
   const keycloak = await standInForPod(run);
   const browser = run.use(await launchChromium(`--host-resolver-rules=MAP *.corp.example ${await proxyAddress()}`));
