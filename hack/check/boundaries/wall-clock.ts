@@ -16,6 +16,7 @@ export const wallClockReaders = [
   'operator/commands/run/open-beside-proxy.ts',
   'operator/commands/serve/local-ca.ts',
   'operator/commands/test/replacements.ts',
+  'operator/commands/test/sessions.ts',
   'operator/commands/test/stand-ins.ts',
   'operator/commands/test/tokens.ts',
   'operator/control/control.ts',

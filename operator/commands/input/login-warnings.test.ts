@@ -156,7 +156,7 @@ describe('validate', () => {
     [/^error .*cookieDomain: .*outside other.example/, site([login({ ...fullUri, cookieDomain: 'other.example' })])],
     [/^error .*cookieDomain: .*a domain such as/, site([login({ cookieDomain: 'example; Path=/' })])],
     [
-      /^error .*service.*ReferenceGrant/,
+      /^error spec.filters\[0\].service.namespace: .*ReferenceGrant/,
       [
         ...site([login({ service: { name: 'sso', namespace: 'identity', port: 80 } })]),
         ...service('sso', 8080, { namespace: 'identity' }),

@@ -212,13 +212,15 @@ function upstreamOf(
   });
   const wanted = pool.service === undefined ? undefined : (filter.service ?? pool.service);
   if (wanted !== undefined) {
-    const service = serviceNamed(read, wanted, { object: place.object, path: `${place.path}.service`, from });
+    // The pool of an identity provider is made from the field `service` itself.
+    const path = place.path.endsWith('.service') ? place.path : `${place.path}.service`;
+    const service = serviceNamed(read, wanted, { object: place.object, path, from });
     if ('missing' in service) found.push(service.missing);
     else {
       ofService = service.found.endpoints;
       servicePort = { namespace: wanted.namespace || from.namespace, name: wanted.name, port: service.found.port };
       overTls ||= (pool.serviceScheme ?? spokenOf(service.found.port).scheme) === 'https';
-      const findings = serviceFindings(read, service.found, { object: place.object, path: `${place.path}.service` });
+      const findings = serviceFindings(read, service.found, { object: place.object, path });
       found.push(
         ...findings.filter(({ code }) => code !== 'BackendProtocolUnclear' || pool.serviceScheme === undefined),
       );

@@ -214,15 +214,15 @@ function explained(found: Found): Explanation {
   const form = match.target === null ? '' : `; the path is normalised to ${rawPathOf(match.target)}`;
   const inner = [...(match.path?.through ?? []), slot].map((one) => one?.name ?? '');
   const logins =
-    refusal === null ? loginsOf(units, { outer: found.listenerPipelines, owner: owner.content, inner }, found.head) : [];
+    refusal === null
+      ? loginsOf(units, { outer: found.listenerPipelines, owner: owner.content, inner }, found.head)
+      : [];
   const rivals = rivalsOf(found);
   const losing = (name: string): string =>
     `${name} (${originsOf(units, name).join(', ')}): also claims the host, but ${owner.name} takes precedence`;
   return {
     answer:
-      redirect === null
-        ? answer + form + publicPathNotes(logins)
-        : withStatus(redirect.status, 'redirected to HTTPS'),
+      redirect === null ? answer + form + publicPathNotes(logins) : withStatus(redirect.status, 'redirected to HTTPS'),
     status: refusal === null ? (redirect?.status ?? null) : proxyErrors[refusal].status,
     listener,
     owner: owner.name,

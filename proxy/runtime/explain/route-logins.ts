@@ -56,12 +56,11 @@ export function loginsOf(units: Units, { outer, owner, inner }: Route, head?: Re
 
 /** Clauses to append to the answer of `explain`. */
 export function publicPathNotes(logins: readonly RouteLogin[]): string {
-  const notes = logins
-    .map(({ filter, use }) =>
-      use === 'public'
-        ? `; the filter ${filter} passes this path as public`
-        : `; this public path of the filter ${filter} needs a login here, because a later pipeline checks claims`,
-    );
+  const notes = logins.map(({ filter, use }) =>
+    use === 'public'
+      ? `; the filter ${filter} passes this path as public`
+      : `; this public path of the filter ${filter} needs a login here, because a later pipeline checks claims`,
+  );
   return [...new Set(notes)].join('');
 }
 

@@ -166,8 +166,17 @@ async function clientsOf(route: Route): Promise<Client[]> {
     });
   }
   // The provider does not refresh this session, so the token decides.
-  const expired = sessionOf(route, { sub: 'ada', groups: users.ada }, { until: 1, refresh: { token: 'r', at: 1, until: 2 ** 42 } });
-  if (route.hasBearer) clients.push({ fields: [expired, await tokenOf({ sub: 'late', groups: users.bob })], groups: users.bob, program: 'late' });
+  const expired = sessionOf(
+    route,
+    { sub: 'ada', groups: users.ada },
+    { until: 1, refresh: { token: 'r', at: 1, until: 2 ** 42 } },
+  );
+  if (route.hasBearer)
+    clients.push({
+      fields: [expired, await tokenOf({ sub: 'late', groups: users.bob })],
+      groups: users.bob,
+      program: 'late',
+    });
   return [...clients, { fields: [] }, { fields: [ownToken] }];
 }
 

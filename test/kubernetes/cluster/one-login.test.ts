@@ -20,7 +20,10 @@ import { gatewayCrdFolder } from '#test/support/kubernetes/gateway-crds.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 const guide = readFileSync('docs/guides/one-login.md', 'utf8');
-const [secondTeam, cors] = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text = '']) => load(text)) as [Mapping, Mapping[]];
+const [secondTeam, cors] = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text = '']) => load(text)) as [
+  Mapping,
+  Mapping[],
+];
 const blocks = shellBlocks(guide).map(({ text }) => text);
 const tools = ['wiki', 'chat', 'ci', 'git', 'grafana', 'alerts', 'logs', 'docs', 'tickets', 'vault'];
 const inTools = (...args: string[]) => command('kubectl', ['--namespace', 'tools', ...args]);
@@ -55,8 +58,10 @@ async function standInForPod(run: AsyncDisposableStack): Promise<string> {
   return `http://${host}:${port}`;
 }
 
-const loginOfGuide = async (): Promise<Mapping> => JSON.parse(await inTools('get', 'pipeline/login', '-o', 'jsonpath={.spec.filters[0]}'));
-const apply = (namespace: string, one: object) => command('kubectl', ['-n', namespace, 'apply', '-f', '-'], JSON.stringify(one));
+const loginOfGuide = async (): Promise<Mapping> =>
+  JSON.parse(await inTools('get', 'pipeline/login', '-o', 'jsonpath={.spec.filters[0]}'));
+const apply = (namespace: string, one: object) =>
+  command('kubectl', ['-n', namespace, 'apply', '-f', '-'], JSON.stringify(one));
 
 async function addSecondTeam(keycloak: string): Promise<void> {
   const [clientSecret, { clientId, redirectURI }] = ['the-secret-of-the-second-team', secondTeam];
@@ -65,7 +70,10 @@ async function addSecondTeam(keycloak: string): Promise<void> {
   const from = [{ group: 'easegress.megaease.com', kind: 'Pipeline', namespace: 'second-team' }];
   const grant = object('ReferenceGrant', 'second-team', { from, to: [{ group: '', kind: 'Service' }] });
   await apply('tools', { ...grant, apiVersion: 'gateway.networking.k8s.io/v1beta1' });
-  await apply('second-team', pipeline('login', [{ ...(await loginOfGuide()), ...secondTeam, clientSecret, cookieDomain: undefined }]));
+  await apply(
+    'second-team',
+    pipeline('login', [{ ...(await loginOfGuide()), ...secondTeam, clientSecret, cookieDomain: undefined }]),
+  );
   await runBlock(blocks[3]?.replaceAll('-n tools', '-n second-team').replace(/in login .*;/, 'in metrics;'));
 }
 
@@ -134,7 +142,9 @@ it('logs in and out once for ten hosts, and follows a removed group', { timeout:
 
   await open(ada, 'wiki');
   const callOtherHost = () =>
-    ada.evaluate(`fetch('https://git.corp.example/api', { method: 'PUT', credentials: 'include' }).then(({ status }) => status, () => 'refused')`);
+    ada.evaluate(
+      `fetch('https://git.corp.example/api', { method: 'PUT', credentials: 'include' }).then(({ status }) => status, () => 'refused')`,
+    );
   expect(await callOtherHost()).toBe('refused');
   await apply('tools', pipeline('login', [...cors, await loginOfGuide()]));
   await expect.poll(callOtherHost, { timeout: 30_000, interval: 1000 }).toBe(200);
