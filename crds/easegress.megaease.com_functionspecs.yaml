@@ -669,7 +669,7 @@ spec:
                               x-kubernetes-list-type: atomic
                             set:
                               type: object
-                              description: Headers to set. Existing headers of the same name are replaced.
+                              description: Headers to set or replace. An empty value is sent empty.
                               maxProperties: 64
                               additionalProperties:
                                 type: string

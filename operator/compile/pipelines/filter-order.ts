@@ -2,6 +2,7 @@
 // judge one flow (misplaced-filters.ts) and the pipelines of one route (routes/order-warnings.ts).
 
 import type { Placement } from '#proxy/common/contract/placement.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { type KnownFilter, successPath } from './flow-walk.ts';
 import type { FlowContent } from './flow.ts';
 
@@ -20,8 +21,13 @@ export interface WrongOrder {
   readonly message: string;
 }
 
+/** Cached by spec, because a placement may parse a template, and many nodes and routes may share a filter. */
+const placements = new WeakMap<object, Placement>();
+
 export function placementOf(filter: KnownFilter | undefined): Placement {
-  return filter?.schema.placement?.(filter.spec) ?? {};
+  return filter === undefined
+    ? {}
+    : getOrInsert(placements, filter.spec, () => filter.schema.placement?.(filter.spec) ?? {});
 }
 
 /** `object` names the object of the flow, for warnings that another object gets. */

@@ -14,10 +14,14 @@ type Filters = ReadonlyMap<string, KnownFilter>;
 type Node = FlowContent[number];
 type Warning = readonly [filter: string, message: string];
 
+/** The time is quadratic in the number of nodes, including those in branches, so a larger flow is not checked. */
+const maxNodes = 512;
+
 /** Each filter gets one warning at most. */
 export function misplacedFilters(pipeline: WrittenPipeline, { object, path }: Place): Diagnostic[] {
   const { flow, names, filters, stage } = pipeline;
   const nodes: FlowContent = allNodes(flow);
+  if (nodes.length > maxNodes) return [];
   const found = [
     ...Array.from(wrongOrders(placedFilters(flow, filters)), ({ filter, message }): Warning => [filter.owner, message]),
     ...(stage === 'after' ? afterCall(null, flow, filters, nodes) : [...withoutInput(pipeline)]),

@@ -5,6 +5,7 @@ import { type AccessRule, weakerIf } from '#proxy/common/contract/access.ts';
 import { isCovered, type PublicPath } from '#proxy/common/contract/logins/public-paths.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
+import { literalPath } from '#proxy/common/primitives/schema/syntax.ts';
 
 export const maxPublicPaths = 64;
 
@@ -14,8 +15,12 @@ export const pathField = (description: string, example: string) =>
   });
 
 const pathFields = {
-  path: pathField('Exact path.', '/manifest.json').optional(),
-  pathPrefix: pathField('This path and all paths below it. It matches whole segments.', '/hooks/').optional(),
+  path: pathField('Exact path.', '/manifest.json')
+    .optional()
+    .meta(literalPath({ prefix: 'pathPrefix', isExact: true })),
+  pathPrefix: pathField('This path and all paths below it. It matches whole segments.', '/hooks/')
+    .optional()
+    .meta(literalPath({ prefix: 'pathPrefix' })),
 };
 
 const hasOnePath = ({ path, pathPrefix }: PublicPath): boolean => (path === undefined) !== (pathPrefix === undefined);

@@ -19,7 +19,7 @@ import { durationField, durationMs } from '#proxy/common/primitives/schema/durat
 import { flag, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
-import { literalPath, literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
+import { literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
 import { overriddenBy, needs } from '#proxy/common/primitives/schema/dependency.ts';
 import { headerToken } from '#proxy/toolkit/fields/header-schema.ts';
 import {

@@ -11,7 +11,7 @@ const editSchema = <T extends z.ZodType>(headers: (description: string) => z.Zod
   z
     .strictObject({
       del: list(headerName('Header name, case-insensitive.'), 64, 'Headers to remove.').default([]),
-      set: headers('Headers to set. Existing headers of the same name are replaced.').meta(literal),
+      set: headers('Headers to set or replace. An empty value is sent empty.').meta(literal),
       add: headers('Headers to add. Existing headers of the same name are kept.').meta(literal),
     })
     .meta({ description: 'Header changes, applied in the order `del`, `set`, `add`.' });

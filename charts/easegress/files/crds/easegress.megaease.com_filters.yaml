@@ -254,7 +254,7 @@ spec:
                   properties:
                     set:
                       type: object
-                      description: Headers to set. Existing headers of the same name are replaced.
+                      description: Headers to set or replace. An empty value is sent empty.
                       maxProperties: 64
                       additionalProperties:
                         description: Depends on the filter kind.
@@ -729,7 +729,7 @@ spec:
                         properties:
                           set:
                             type: object
-                            description: Headers to set. Existing headers of the same name are replaced.
+                            description: Headers to set or replace. An empty value is sent empty.
                             maxProperties: 64
                             additionalProperties:
                               type: string
@@ -1325,7 +1325,7 @@ spec:
                       x-kubernetes-list-type: atomic
                     set:
                       type: object
-                      description: Headers to set. Existing headers of the same name are replaced.
+                      description: Headers to set or replace. An empty value is sent empty.
                       maxProperties: 64
                       additionalProperties:
                         type: string

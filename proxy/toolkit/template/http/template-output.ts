@@ -15,6 +15,7 @@ import type { Node, Pipeline, Tree } from '../tree.ts';
 
 const maxParsedBytes = 16 * 1024 * 1024;
 const maxVariants = 16;
+const maxCheckedLength = 65_536;
 const maxProblems = 4;
 const placeholder = 'value-of-action';
 
@@ -26,7 +27,7 @@ export function outputProblems(tree: Tree, output: z.ZodObject | undefined, spec
     return [`the template prints ${whole.message}, so the filter fails; check its indentation and quotes`];
   if (output === undefined) return [];
   // A line that only has actions may print any fields, but leaves those of the other lines as they are.
-  const texts = variantsOf(tree.root).map((text) => text.replaceAll(actionLine, ''));
+  const texts = outputsOf(tree).map((text) => text.replaceAll(actionLine, ''));
   const variants = texts.map(parsed);
   const found = variants.flatMap((value) => (value instanceof Fault ? [] : [...misfits(value, output, '')]));
   if (variants.some((value) => value instanceof Fault)) found.push(...misspeltLines(texts.join('\n'), output));
@@ -42,8 +43,8 @@ export function outputProblems(tree: Tree, output: z.ZodObject | undefined, spec
 const actionLine = new RegExp(`^[ \\t]*(?:${placeholder}[ \\t]*)+$`, 'gm');
 
 /** For a template whose output must be empty or one of `results`. */
-export function unknownResult({ root }: Tree, results: readonly string[]): string | null {
-  const wrong = variantsOf(root)
+export function unknownResult(tree: Tree, results: readonly string[]): string | null {
+  const wrong = outputsOf(tree)
     .filter((text) => !text.includes(placeholder))
     .map((text) => ({ text: text.trim(), value: parsed(text) }))
     // Conditions that exclude each other appear together in a variant, which then has several results.
@@ -63,6 +64,11 @@ function parsed(text: string): unknown {
     if (error instanceof Fault) return error;
     throw error;
   }
+}
+
+/** Each variant is parsed, so a long template gets fewer of them. */
+function outputsOf({ root, source }: Tree): string[] {
+  return variantsOf(root).slice(0, 1 + Math.ceil(maxCheckedLength / source.length));
 }
 
 /** The output if no condition holds, and then the output for each branch that is taken alone. */
