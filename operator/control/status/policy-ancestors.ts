@@ -64,7 +64,12 @@ export function mergedAncestors(
   const others = stored.filter(
     (entry) => !ours.has(controllerOf(entry)) && conditionOf(entry)['observedGeneration'] === generation,
   );
-  const dated = own.map((entry) => {
+  // A gateway cannot see every target of another gateway, for example if only the other one serves the Gateway API.
+  const isMissing = (entry: Mapping): boolean => conditionOf(entry)['reason'] === 'TargetNotFound';
+  const isFoundByOther = (entry: Mapping): boolean =>
+    others.some((other) => !isMissing(other) && sameValue(other['ancestorRef'], entry['ancestorRef']));
+  const reported = own.filter((entry) => !isMissing(entry) || !isFoundByOther(entry));
+  const dated = reported.map((entry) => {
     const former = conditionOf(
       stored.find((one) => ours.has(controllerOf(one)) && sameValue(one['ancestorRef'], entry['ancestorRef'])),
     );

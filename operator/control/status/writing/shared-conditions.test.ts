@@ -3,8 +3,10 @@ import { kinds } from '#operator/startup/extensions.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import { WriterWorld } from '#test/support/kubernetes/fakes/writer-world.ts';
 import type { Condition } from '../conditions.ts';
+import { mergedAncestors } from '../policy-ancestors.ts';
 import { withKstatus } from './kstatus.ts';
-import { conditionsBody, readConditions } from './status-body.ts';
+import { withoutRoute } from './shared-conditions.ts';
+import { conditionsBody, conditionsOfOthers, readConditions } from './status-body.ts';
 
 /** The status of Accepted, ResolvedRefs and Programmed, and the reason of Programmed. */
 const states = {
@@ -33,13 +35,18 @@ function sharedPipeline() {
   let present = { classes: [] as { className: string }[] };
   return {
     /** Returns whether the gateway has written. */
-    look(className: string, state: State, { isNeeded = true, generation = 1 } = {}): boolean {
-      const about = { kind: kinds.get('Pipeline'), className, present, now: 0, isNeeded: () => isNeeded };
-      const body = conditionsBody(conditionsOf(state, generation), about) as typeof present | null;
+    look(className: string, state: State, { isNeeded = true } = {}): boolean {
+      const about = { kind: kinds.get('Pipeline'), className, present, now: 0 };
+      const conditions = withoutRoute(conditionsOf(state), isNeeded ? [] : conditionsOfOthers(className, present));
+      const body = conditionsBody(conditions, about) as typeof present | null;
       const others = present.classes.filter((each) => each.className !== className);
       if (body !== null) present = { ...present, ...body, classes: [...others, ...body.classes] };
       return body !== null;
     },
+    isHealthy: () =>
+      !readConditions(present).some(
+        ({ type, status }) => ['Stalled', 'Reconciling'].includes(type) && status === 'True',
+      ),
     reason: () => readConditions(present).find(({ type }) => type === 'Programmed')?.reason,
   };
 }
@@ -57,17 +64,27 @@ it.each(allStates)(
   },
 );
 
-it.each(['unresolved', 'invalid'] as const)(
-  'never shows that a gateway without a route finds the object %s',
+it.each(['unresolved', 'invalid', 'unusedAndUnresolved'] as const)(
+  'does not show that a gateway without a route finds the object %s, whichever gateway writes first',
   (state) => {
-    const { look, reason } = sharedPipeline();
-    for (const generation of [1, 2]) {
-      if (generation === 1) look('public', 'runs');
-      expect(look('inner', state, { isNeeded: false, generation })).toBe(true);
-      expect(reason()).toBe('Programmed');
+    for (const healthy of ['runs', 'unused'] as const) {
+      for (const order of [
+        ['public', 'inner', 'third'],
+        ['inner', 'public', 'inner', 'public'],
+      ]) {
+        const { look, isHealthy } = sharedPipeline();
+        for (const name of order) look(name, name === 'public' ? healthy : state, { isNeeded: false });
+        expect(isHealthy(), `${healthy}: ${order.join()}`).toBe(true);
+      }
     }
   },
 );
+
+it('shows an error that both gateways find, although neither has a route', () => {
+  const { look, reason } = sharedPipeline();
+  for (const name of ['a', 'b', 'a']) look(name, 'invalid', { isNeeded: false });
+  expect(reason()).toBe('Refused');
+});
 
 it.each(allStates)('gets past the entry that a removed release has left in the state %s', (state) => {
   const { look, reason } = sharedPipeline();
@@ -79,17 +96,48 @@ it.each(allStates)('gets past the entry that a removed release has left in the s
   expect(reason()).toBe('Refused');
 });
 
-it.each([true, false])('finds out whether a route needs a refused Filter: %s', async (isNeeded) => {
-  const key = 'Filter/default/broken';
-  using world = new WriterWorld([
-    rawObject('Filter', 'broken', { kind: 'Mock', rules: 7 }),
-    rawObject('Pipeline', 'app', { filters: [{ name: 'shared', filterRef: { name: 'broken' } }] }),
-    rawObject('HTTPServer', 'web', { port: 8080, rules: [{ paths: [{ backend: isNeeded ? 'app' : 'other' }] }] }),
-  ]);
-  const conditions = conditionsOf('runs');
-  world.overwrite(key, { classes: [{ className: 'other', conditions }], conditions });
-  world.ack();
-  await world.settle(60_000);
-  const written = world.sent.find(({ path }) => path.includes('/filters/'))?.body['status'];
-  expect('conditions' in (written as object)).toBe(isNeeded);
+const brokenKey = 'Filter/default/broken';
+const broken = rawObject('Filter', 'broken', { kind: 'Mock', rules: 7 });
+const app = rawObject('Pipeline', 'app', { filters: [{ name: 'shared', filterRef: { name: 'broken' } }] });
+const entryOfOther = (generation = 1) => ({ className: 'other', conditions: conditionsOf('runs', generation) });
+
+it('follows the routes that begin and cease to need a refused Filter', async () => {
+  const route = rawObject('HTTPServer', 'web', { port: 8080, rules: [{ paths: [{ backend: 'app' }] }] });
+  using world = new WriterWorld([broken, app], { [brokenKey]: { classes: [entryOfOther()] } });
+  const showsError = async (): Promise<boolean> => {
+    await world.settle(60_000);
+    return 'conditions' in world.statusOf(brokenKey);
+  };
+  expect(await showsError()).toBe(false);
+  world.put(route);
+  expect(await showsError()).toBe(true);
+  world.remove(route);
+  expect(await showsError()).toBe(false);
+  expect(world.writer.contested).toBe(0);
+});
+
+it.each([
+  ['at once if there is no other gateway', {}, true],
+  ['after another gateway has had time to accept it', { [brokenKey]: { classes: [entryOfOther()] } }, false],
+])('reports a bad edit of an object without a route %s', async (_, before, isAtOnce) => {
+  using world = new WriterWorld([{ ...broken, generation: 2 }], before);
+  await world.settle(1000);
+  expect('conditions' in world.statusOf(brokenKey)).toBe(isAtOnce);
+  await world.settle(5000);
+  expect(readConditions(world.statusOf(brokenKey)).at(-1)).toMatchObject({ type: 'Stalled', status: 'True' });
+});
+
+it.each([
+  ['Accepted', 'web', ['other']],
+  ['Accepted', 'api', ['other', 'own']],
+  ['TargetNotFound', 'web', ['other', 'own']],
+])('calls the target web missing unless another gateway has found it: %s %s', (found, target, expected) => {
+  const entry = (controllerName: string, name: string, reason: string) => ({
+    controllerName,
+    ancestorRef: { kind: 'Gateway', name },
+    conditions: [{ reason, observedGeneration: 1 }],
+  });
+  const own = entry('own', 'web', 'TargetNotFound');
+  const merged = mergedAncestors([own], [own, entry('other', target, found)], { generation: 1, time: '' });
+  expect(merged.map((each) => each['controllerName'])).toEqual(expected);
 });

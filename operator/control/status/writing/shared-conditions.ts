@@ -3,14 +3,10 @@
 // other releases still exist, so the rules must end every conflict, and also get past the entries of removed releases:
 //
 //   1. A gateway without a verdict yields to a gateway with one.
-//   2. A gateway that refuses the object, but has no route to it, yields to a gateway that runs the object.
+//   2. A gateway that finds errors in the object, but has no route to it, yields to a gateway that finds none.
 //   3. Otherwise a gateway writes whenever its own conditions change. It only corrects another gateway of lower rank.
 
-import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { keyOf } from '#operator/resources/object.ts';
-import type { Kinds } from '#operator/resources/kind.ts';
 import { type Condition, conditionReasons, conditionTypes } from '../conditions.ts';
-import type { ObjectStatus } from '../object-status.ts';
 
 type Conditions = readonly Condition[];
 
@@ -23,7 +19,6 @@ interface SharedStatus {
   /** The stored conditions beside `classes`. */
   readonly current: Conditions;
   readonly generation: number;
-  readonly isNeeded: () => boolean;
 }
 
 /** Reasons that do not describe the object itself, only that no proxy runs it (yet). */
@@ -34,20 +29,13 @@ export const aboutProxies: ReadonlySet<Condition['reason']> = new Set([
 ]);
 
 /** How much a gateway knows about the object. The ranks from `refuses` upwards are verdicts. */
-const ranks = { outdated: 0, hasNoProxy: 1, undecided: 2, refuses: 3, runs: 4 };
+const ranks = { outdated: 0, unusedWithErrors: 1, hasNoProxy: 2, undecided: 3, refuses: 4, runs: 5 };
 
-export function writesSharedConditions({
-  own,
-  hasChanged,
-  others,
-  current,
-  generation,
-  isNeeded,
-}: SharedStatus): boolean {
+export function writesSharedConditions({ own, hasChanged, others, current, generation }: SharedStatus): boolean {
   const rank = rankOf(own, generation);
-  if (rank < ranks.refuses && others.some((other) => rankOf(other, generation) >= ranks.refuses)) return false;
-  const isRefused = programmedOf(own)?.reason === conditionReasons.refused;
-  if (isRefused && others.some((other) => isRunning(other, generation)) && !isNeeded()) return false;
+  const highest = Math.max(...others.map((other) => rankOf(other, generation)));
+  if (rank < ranks.refuses && highest >= ranks.refuses) return false;
+  if (rank === ranks.unusedWithErrors && highest > rank) return false;
   if (hasChanged || agree(current, own)) return true;
   return !others.some((other) => rankOf(other, generation) >= rank && agree(current, other));
 }
@@ -56,14 +44,30 @@ function rankOf(conditions: Conditions, generation: number): number {
   const programmed = programmedOf(conditions);
   if (programmed?.observedGeneration !== generation) return ranks.outdated;
   if (programmed.reason === conditionReasons.noProxy) return ranks.hasNoProxy;
+  if (programmed.reason === conditionReasons.unused && hasErrors(conditions)) return ranks.unusedWithErrors;
   if (aboutProxies.has(programmed.reason)) return ranks.undecided;
   return programmed.status === 'True' ? ranks.runs : ranks.refuses;
 }
 
-/** The previous generation counts too, because a refusal of an edit is known before any proxy has acknowledged that edit. */
-function isRunning(conditions: Conditions, generation: number): boolean {
-  const { status = 'False', observedGeneration = 0 } = programmedOf(conditions) ?? {};
-  return status !== 'False' && observedGeneration >= generation - 1;
+/**
+ * The conditions of an object that no route of this gateway needs. If another gateway finds no errors in the object, a
+ * refusal becomes `Unused`, from which all gateways see that rule 2 applies. Otherwise `own` itself is returned.
+ */
+export function withoutRoute(own: Conditions, others: readonly Conditions[]): Conditions {
+  const programmed = programmedOf(own);
+  if (programmed?.reason !== conditionReasons.refused) return own;
+  if (!others.some((other) => haveSameGeneration(own, other) && !hasErrors(other))) return own;
+  const message = 'Not in use: no route of this gateway refers to this object.';
+  return own.with(own.indexOf(programmed), { ...programmed, reason: conditionReasons.unused, message });
+}
+
+export function hasErrors(conditions: Conditions): boolean {
+  const { accepted, resolvedRefs } = conditionTypes;
+  return conditions.some(({ type, status }) => (type === accepted || type === resolvedRefs) && status === 'False');
+}
+
+export function haveSameGeneration(a: Conditions, b: Conditions): boolean {
+  return programmedOf(a)?.observedGeneration === programmedOf(b)?.observedGeneration;
 }
 
 function programmedOf(conditions: Conditions): Condition | undefined {
@@ -77,13 +81,4 @@ export function agree(current: Conditions, wanted: Conditions): boolean {
       (each) => each.type === type && each.status === status && each.observedGeneration === observedGeneration,
     ),
   );
-}
-
-/** Whether a route of this gateway has a finding about the refused object `key`, also by way of other shared objects. */
-export function isNeededByRoute(key: string, statuses: ReadonlyMap<string, ObjectStatus>, kinds: Kinds): boolean {
-  const leadsToKey = ({ object, facts }: Diagnostic): boolean =>
-    keyOf(object) === key || facts?.related === key || (facts?.cause !== undefined && leadsToKey(facts.cause));
-  return statuses
-    .values()
-    .some(({ object, diagnostics }) => diagnostics.some(leadsToKey) && kinds.get(object.kind)?.status !== 'classes');
 }

@@ -22,8 +22,8 @@ import type { ObjectStatus } from '../object-status.ts';
 import type { StatusTable } from '../status.ts';
 import { type StatusWrite, later, type KindWriter, pendingMs } from './kind-writer.ts';
 import { unobservedGeneration, withKstatus } from './kstatus.ts';
-import { aboutProxies, isNeededByRoute } from './shared-conditions.ts';
-import { conditionsBody, hasOneClass, presentConditions, sameCondition } from './status-body.ts';
+import { aboutProxies, hasErrors, haveSameGeneration, withoutRoute } from './shared-conditions.ts';
+import { conditionsBody, conditionsOfOthers, hasOneClass, presentConditions, sameCondition } from './status-body.ts';
 import { type Attempt, nothing } from '#operator/kubernetes/writes/write-queue.ts';
 
 export interface AttemptOptions {
@@ -38,6 +38,8 @@ export interface AttemptOptions {
   readonly writers: ReadonlyMap<string, KindWriter>;
   readonly observer?: ChangeObserver | undefined;
   readonly className: string;
+  /** Whether a route of this gateway needs an object that has errors. */
+  readonly isNeeded: (key: string) => boolean;
   /** Whether every replica has reported what its proxies run. Used in the first ten seconds of a term. */
   readonly fleetKnown: () => boolean;
   /** Called for each write that restores a status which another writer has repeatedly overwritten. */
@@ -57,6 +59,8 @@ const writerTimes = {
   overwritten: 1_000,
   /** Time for the operator of another class to write the first status of its object. */
   unclaimed: 30_000,
+  /** Time for another gateway to accept an edit in which this gateway finds errors. Helm fails at the first Stalled. */
+  otherGateway: pendingMs + 3_000,
 };
 const maxOverwrittenWaitMs = 300_000;
 /**
@@ -96,6 +100,8 @@ export class StatusAttempts {
   private summed = true;
   /** Kinds whose CRD has refused `status.observedGeneration`. */
   private readonly withoutGeneration = new Set<string>();
+  /** Whether the status of any object has had an entry of another class. */
+  private hasSeenOtherClass = false;
 
   constructor(options: AttemptOptions) {
     this.options = options;
@@ -162,25 +168,20 @@ export class StatusAttempts {
   }
 
   private attemptConditions(looked: Looked): Attempt {
-    const { kinds, className, wallClock } = this.options;
+    const { kinds, className, wallClock, isNeeded } = this.options;
     const { status, object, present, track } = looked;
     const kind = kinds.get(object.kind);
     if (hasOneClass(kind) && (object.spec['className'] ?? defaultClassName) !== className)
       return present.status['observedGeneration'] === unobservedGeneration
         ? this.clearDefault(looked)
         : this.withdraw(looked);
-    const conditions = withKstatus(status.conditions, kind);
+    const others = conditionsOfOthers(className, present.status);
+    this.hasSeenOtherClass ||= others.length > 0;
+    const own = withKstatus(status.conditions, kind);
+    const mayYield = this.hasSeenOtherClass && !hasOneClass(kind) && hasErrors(own) && !isNeeded(looked.key);
+    const conditions = mayYield ? withoutRoute(own, others) : own;
     const hasGeneration = 'observedGeneration' in present.status || !this.withoutGeneration.has(object.kind);
-    const isNeeded = (): boolean => isNeededByRoute(looked.key, this.options.statuses.all, kinds);
-    const about = {
-      kind,
-      className,
-      isNeeded,
-      present: present.status,
-      now: wallClock(),
-      summed: this.summed,
-      hasGeneration,
-    };
+    const about = { kind, className, present: present.status, now: wallClock(), summed: this.summed, hasGeneration };
     const { fields } = status;
     if (fields === null) return nothing;
     const body = conditionsBody(conditions, { ...about, fields });
@@ -188,8 +189,15 @@ export class StatusAttempts {
     // What runners have loaded is known only once the whole fleet has reported.
     if (fields !== undefined && this.termGraceMs() > 0) return later(this.termGraceMs());
     if (fields !== undefined && conditionsBody(conditions, about) === null) return this.apply(looked, body, status);
-    const wait = this.graceMs(track, conditions, presentConditions(kind, className, present.status));
-    return wait > 0 ? later(wait) : this.apply(looked, body, status.conditions);
+    const before = presentConditions(kind, className, present.status);
+    const awaitsOthers =
+      mayYield &&
+      [before, ...others.filter((each) => !hasErrors(each))].every((each) => !haveSameGeneration(own, each));
+    const wait = awaitsOthers
+      ? this.wait(track, writerTimes.otherGateway, 'other gateway')
+      : this.graceMs(track, conditions, before);
+    // A write that starts or ends yielding must not count as the repair of an overwritten status.
+    return wait > 0 ? later(wait) : this.apply(looked, body, conditions === own ? status.conditions : status);
   }
 
   /** Without this, Helm would wait forever for an object whose class has an older operator, or none. */

@@ -36,14 +36,12 @@ interface About {
   readonly hasGeneration?: boolean;
   /** The rest of `status`, for kinds that have more than conditions. */
   readonly fields?: Mapping | undefined;
-  /** Whether a route of this gateway needs the object. Only called for an object that this gateway refuses. */
-  readonly isNeeded?: () => boolean;
 }
 
 /** The `status` to apply, or null if it is up to date. */
 export function conditionsBody(
   conditions: readonly Condition[],
-  { kind, className, present, now, summed = true, hasGeneration = true, fields, isNeeded = () => true }: About,
+  { kind, className, present, now, summed = true, hasGeneration = true, fields }: About,
 ): Mapping | null {
   const before = presentConditions(kind, className, present);
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
@@ -62,11 +60,9 @@ export function conditionsBody(
     const isThere = same && (fields === undefined || sameValue({ ...rest, ...observed }, { ...fields, ...observed }));
     return isThere ? null : { ...fields, ...observed, conditions: written };
   }
-  const others = mappingsIn(present['classes'])
-    .filter((each) => each['className'] !== className)
-    .map(readConditions);
+  const others = conditionsOfOthers(className, present);
   const current = readConditions(present);
-  const decides = writesSharedConditions({ own: written, hasChanged: !same, others, current, generation, isNeeded });
+  const decides = writesSharedConditions({ own: written, hasChanged: !same, others, current, generation });
   const summary = others.length === 0 ? written : [...written, ...overruled(current, written)];
   const stored = mappingsIn(present['ancestors']);
   const ancestors = fields && mergedAncestors(mappingsIn(fields['ancestors']), stored, { generation, time });
@@ -108,6 +104,13 @@ export function presentConditions(
     ? status
     : mappingsIn(status['classes']).find((each) => each['className'] === className);
   return readConditions(entry);
+}
+
+/** The stored conditions of each other class. */
+export function conditionsOfOthers(className: string, status: Mapping): (readonly WrittenCondition[])[] {
+  return mappingsIn(status['classes'])
+    .filter((each) => each['className'] !== className)
+    .map(readConditions);
 }
 
 export function readConditions(entry: Mapping | undefined): readonly WrittenCondition[] {

@@ -22,6 +22,7 @@ import type { AddressSource } from './address-source.ts';
 import { EventWriter } from './event-writer.ts';
 import type { CreateWriter, KindWriter } from './kind-writer.ts';
 import { RefusalLog } from './refusals.ts';
+import { RouteNeeds } from './route-needs.ts';
 import { StatusAttempts } from './status-attempts.ts';
 import { readConditions, presentConditions } from './status-body.ts';
 import { WriteQueue, type WriteCounts } from '#operator/kubernetes/writes/write-queue.ts';
@@ -67,6 +68,7 @@ export class StatusWriter implements Disposable {
   private readonly attempts: StatusAttempts;
   /** By kind. */
   private readonly writers: ReadonlyMap<string, KindWriter>;
+  private readonly needs = new RouteNeeds();
   private readonly queue: WriteQueue;
   private readonly stops: readonly (() => void)[];
 
@@ -90,6 +92,7 @@ export class StatusWriter implements Disposable {
       ...options,
       writers: this.writers,
       observed: (key) => source.observed(key),
+      isNeeded: (key) => this.needs.has(key),
       fleetKnown: options.fleetKnown ?? (() => true),
       contested: (key, status) => {
         this.contested++;
@@ -178,6 +181,8 @@ export class StatusWriter implements Disposable {
 
   private look(key: string, status: ObjectStatus): void {
     contain({ work: 'object', object: key }, () => this.events.look(key, status));
+    if (this.options.kinds.get(status.object.kind)?.status !== 'classes')
+      for (const needed of this.needs.update(key, status.diagnostics)) this.recheck(needed);
     this.queue.mark(key);
   }
 
@@ -191,6 +196,7 @@ export class StatusWriter implements Disposable {
 
   private led(leading: boolean): void {
     this.queue.clear();
+    this.needs.clear();
     this.events.begin();
     this.attempts.begin();
     this.resetWriters();
@@ -207,5 +213,6 @@ export class StatusWriter implements Disposable {
   private drop(key: string): void {
     this.attempts.drop(key);
     this.events.drop(key);
+    for (const unneeded of this.needs.update(key, [])) this.recheck(unneeded);
   }
 }

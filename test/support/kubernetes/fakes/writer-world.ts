@@ -1,6 +1,7 @@
 // A status writer with the real compile and status code, and a fake clock. The API server is a map that stores what is
 // applied, and the test decides what the proxies run.
 
+import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import { ingressOfFiles, type IngressOptions } from '#operator/dialects/ingress/compile/options.ts';
@@ -209,7 +210,7 @@ export class WriterWorld implements Disposable {
     return { metadata: { annotations: { 'gateway.networking.k8s.io/bundle-version': this.bundleVersion } } };
   }
 
-  /** Like the API server: assigns a new version, and reports it to the watch at once. */
+  /** Like the API server: assigns a new version, keeps the entries of other classes, and notifies the watch at once. */
   private answer({ path, body }: ApiRequest): Promise<unknown> {
     if (path.includes('/customresourcedefinitions/')) return this.crd();
     const refusal = this.refusals.shift();
@@ -223,9 +224,14 @@ export class WriterWorld implements Disposable {
       return Promise.reject(new ApiError(409, { reason: 'Conflict' }));
     }
     if (this.forgets) return Promise.resolve({ metadata: { ...metadata, resourceVersion: '9999' }, status });
-    this.overwrite(key, status ?? {}, status === undefined ? [] : ['easegress/easegress']);
+    const others = mappingsIn(this.statusOf(key)['classes']).filter(({ className }) => className !== 'easegress');
+    const merged = {
+      ...status,
+      ...(others.length > 0 && { classes: [...others, ...mappingsIn(status?.['classes'])] }),
+    };
+    this.overwrite(key, merged, status === undefined ? [] : ['easegress/easegress']);
     const { version, uid } = this.stored.get(key) as Observed;
-    return Promise.resolve({ metadata: { ...metadata, uid, resourceVersion: version }, status: status ?? {} });
+    return Promise.resolve({ metadata: { ...metadata, uid, resourceVersion: version }, status: merged });
   }
 }
 
