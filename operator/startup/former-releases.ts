@@ -23,7 +23,7 @@ export async function warnOfFormerReleases(
     const others = prefixes.filter((name) => name !== release && !prefixes.some((each) => name === `${each}-mesh`));
     const installed = others.length === 0 ? [] : await names('services', 'app.kubernetes.io/component=operator');
     for (const name of others.filter((each) => !installed.includes(`${each}-operator`))) {
-      const remedy = `to adopt that state, set \`fullnameOverride: ${name}\` in the chart; to end this warning, delete Secret ${name}-ca`;
+      const remedy = `to use that state instead of the state of ${release}, set \`fullnameOverride: ${name}\` in the chart; otherwise delete Secret ${name}-ca to end this warning`;
       log.warn({ name, remedy }, 'another release has left state, such as totals and certificates, that is not used');
     }
   } catch (error) {

@@ -196,6 +196,19 @@ describe('releases', () => {
     await uninstall('edge', 'two');
   });
 
+  it('name the state of a removed release in their notes, but not their own or that of an installed release', async () => {
+    const named = (notes: string): string[] => notes.match(/(?<=--set fullnameOverride=)[\w-]+/g) ?? [];
+    await install('former', 'five');
+    const labels = { 'easegress.megaease.com/backup': 'true' };
+    for (const metadata of [{ name: 'former-ca', labels }, { name: 'former-mesh-ca', labels }, { name: 'company-ca' }])
+      await client.request({ method: 'POST', path: '/api/v1/namespaces/five/secrets', body: { metadata } });
+    expect(named(await install('inner', 'five', '--set', 'className=inner'))).toEqual([]);
+    await uninstall('former', 'five');
+    expect(named(await upgrade('inner', 'five', '--reuse-values'))).toEqual(['former']);
+    expect(named(await upgrade('inner', 'five', '--reuse-values', '--set', 'fullnameOverride=former'))).toEqual([]);
+    await uninstall('inner', 'five');
+  });
+
   it('fit within the size limit of a Secret', async () => {
     await install('large', 'four');
     const secrets = (await client.request({ path: '/api/v1/namespaces/four/secrets' })) as {
