@@ -13,6 +13,7 @@ import {
   withoutQuery,
 } from '#proxy/common/primitives/schema/syntax.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
+import { prefixBeforeStar } from '#proxy/common/primitives/paths/path-patterns.ts';
 import { capturesIn, checkGroups } from '#proxy/filters/schemas.ts';
 import { syntaxFindings } from '../validation/field-warnings.ts';
 import type { Finding } from '../validation/finding.ts';
@@ -60,7 +61,14 @@ function* ofOrderedPath(path: Path): Generator<Finding> {
     if (text.endsWith('/*')) {
       const message = `\`${field}\` is ${JSON.stringify(text.slice(0, 80))}, whose \`*\` only matches a literal star; use \`pathPrefix: ${text.slice(0, 80).replace(/\*$/, '')}\``;
       yield { code: 'LiteralStar', path: [field], message };
-    } else yield* patternInServer(field, text, [field]);
+      continue;
+    }
+    // `stripPrefix` would be invalid beside the suggested `pathRegexp`.
+    const also =
+      path.stripPrefix === true && prefixBeforeStar(text) === null
+        ? ', and `rewriteTarget` instead of `stripPrefix`'
+        : '';
+    for (const found of patternInServer(field, text, [field])) yield { ...found, message: found.message + also };
   }
   const { rewriteTarget, pathRegexp } = path;
   if (rewriteTarget === '') return;

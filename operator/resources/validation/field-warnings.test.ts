@@ -123,6 +123,12 @@ describe('a syntax that the field lacks', () => {
     ["path: '/{a}', rewriteTarget: /$1", "path: '/{a}', rewriteTarget: '/b/{a}'", '`{name}`', radix],
     ['path: /, setHeaders: { a: $id }', "path: '/{id}', setHeaders: { a: $id $http_b }", 'inserts nothing', radix],
     ['.a.io', '*.a.io', 'no wildcard', within('HTTPServer', "port: 80, rules: [{ host: '…' }]")],
+    [
+      'pathPrefix: /:a/, stripPrefix: true',
+      "pathRegexp: '^/[^/]+/', rewriteTarget: /",
+      'instead of `stripPrefix`',
+      path,
+    ],
     ['$remote_addr', '${CLUSTER} ${cluster_name}', 'Rewriter', header],
     ['$1', '$2y$10$abc for $1.50', '"$1"', header],
     ['$(headers.host)', 'geolocation=(self)', 'sent as it is', header],

@@ -1,5 +1,5 @@
-// Compares an object with the schema of its kind before zod parses it. Finds unknown fields and suggests similar ones, finds
-// fields that are not supported yet, and removes unknown and empty fields. read-fields.ts checks the types.
+// Compares an object with the schema of its kind before zod parses it. Finds unknown fields, and fields that are not supported
+// yet or do not work as written, and removes unknown and empty fields. read-fields.ts checks the types.
 
 import type { z } from 'zod';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';

@@ -11,7 +11,7 @@ import {
   type SourcedText,
   type ValueSource,
 } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { checkMtls, mtlsSchema, needsTlsServer } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
@@ -75,7 +75,12 @@ const spec = z.strictObject({
     'Passed to `wasm_init`. For proxy-wasm, the configuration as a JSON object.',
   )
     .default({})
-    .meta(overriddenBy(['configuration'])),
+    .meta({
+      dependency: ({ configuration }: Mapping) =>
+        configuration === undefined
+          ? null
+          : 'and `configuration` are both set, but a module only gets one; keep `configuration` for proxy-wasm, or else `parameters`',
+    }),
   configuration: sourced(
     text('For proxy-wasm: the configuration of the plug-in, instead of `parameters`.', 1_048_576).meta({
       secret: true,
