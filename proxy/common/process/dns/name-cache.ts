@@ -19,9 +19,9 @@ export const longWaitMs = 2000;
 /** How long a call waits for DNS if it has a recent answer, or if DNS was silent the last time. */
 const shortWaitMs = 250;
 /** A name has moved once DNS has given the same new answer for this long. */
-export const settledMs = 20_000;
+const settledMs = 20_000;
 /** A name rotates its answers if an address comes back within this time. It has only moved after so long an absence. */
-export const rotationMs = 15 * 60_000;
+const rotationMs = 15 * 60_000;
 const maxFormerAddresses = 256;
 
 interface Entry {
