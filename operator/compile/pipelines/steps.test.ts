@@ -190,6 +190,7 @@ describe('a cache whose key changes with each request', () => {
   it.each<[string, Fields[]]>([
     ['x-time; leave out the time', [call({ headers: { 'X-Time': '{{ now | unixEpoch }}' } })]],
     ['x-id; leave out the time, random value', [call({ headers: { 'X-Id': '{{ uuidv4 }}' } })]],
+    ['x-id; leave out the trace ID', [call({ headers: { 'X-Id': '{{ .req.TraceID }}' } })]],
     ['baggage; remove it from `copyHeaders`', [call({ copyHeaders: ['baggage'] })]],
     ['authorization; fetch the token in a step with `reuse`', [login, call(withToken)]],
   ])('is reported for a step: %s', (cause, flow) => {

@@ -347,7 +347,7 @@ export class ClientFault extends Fault {
   }
 }
 
-type Client = Pick<RequestContext, 'peer' | 'sentTarget' | 'get' | 'set'>;
+type Client = Pick<RequestContext, 'peer' | 'sentTarget' | 'get' | 'set'> & Partial<Pick<RequestContext, 'trace'>>;
 
 export class RequestObject extends MessageObject {
   readonly type = '*httpprot.builderRequest';
@@ -400,6 +400,7 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
       RequestURI: ({ request }) => request.target,
       NormalizedPath: ({ request }) => normalizedPathOf(request.target),
       SentTarget: ({ client }) => client.sentTarget,
+      TraceID: ({ client }) => client.trace?.traceId ?? '',
       Host: ({ request }) => request.authority,
       RemoteAddr: ({ client: { peer } }) => joinHostPort(peer.address, peer.port),
       TLS: ({ client: { peer } }) => (peer.tls === undefined ? null : new TlsObject(peer.tls)),

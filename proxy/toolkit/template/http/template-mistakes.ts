@@ -16,7 +16,7 @@ export const knownFields: Readonly<Record<Type, readonly string[]>> = {
   root: ['claims', 'data', 'namespace', 'params', 'req', 'requests', 'resp', 'responses'],
   request: [
     ...message,
-    ...'Method URL RequestURI NormalizedPath SentTarget Host RemoteAddr TLS ProtoMajor ProtoMinor'.split(' '),
+    ...'Method URL RequestURI NormalizedPath SentTarget TraceID Host RemoteAddr TLS ProtoMajor ProtoMinor'.split(' '),
     ...'UserAgent Referer username FormValue Cookie'.split(' '),
   ],
   response: [...message, 'StatusCode', 'Status'],
