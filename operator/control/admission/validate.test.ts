@@ -449,3 +449,15 @@ it.each<[string, Spec]>([
   expect(ask({ object }).errors).toEqual([]);
   expect(objectsFromYaml(JSON.stringify(object)).map((one) => errorsOf(one, optionsOf()))).toEqual([[]]);
 });
+
+it('admits an Ingress whose class requires a filter, and does not call an existing filter missing', () => {
+  const ingress = { ...ingressOfFiles, requiredFilters: [{ scope: '', name: 'login' }] };
+  const login = rawObject('GlobalFilter', 'login', {
+    targetRefs: [{ kind: 'IngressClass', name: 'ours' }],
+    beforePipeline: { filters: [{ name: 'm', kind: 'Mock', rules: [] }] },
+  });
+  const object = objectOf('Ingress', { ingressClassName: 'ours', defaultBackend: { service: { name: 'app', port: { number: 80 } } } });
+  const verdictWith = (...more: RawObject[]) => ask({ object }, depsOf([...known, ...more], { portMode: 'files', ingress }));
+  expect(verdictWith().errors).toEqual([]);
+  expect(verdictWith(login)).toEqual(ask({ object }));
+});
