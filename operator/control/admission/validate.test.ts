@@ -456,8 +456,12 @@ it('admits an Ingress whose class requires a filter, and does not call an existi
     targetRefs: [{ kind: 'IngressClass', name: 'ours' }],
     beforePipeline: { filters: [{ name: 'm', kind: 'Mock', rules: [] }] },
   });
-  const object = objectOf('Ingress', { ingressClassName: 'ours', defaultBackend: { service: { name: 'app', port: { number: 80 } } } });
-  const verdictWith = (...more: RawObject[]) => ask({ object }, depsOf([...known, ...more], { portMode: 'files', ingress }));
+  const object = objectOf('Ingress', {
+    ingressClassName: 'ours',
+    defaultBackend: { service: { name: 'app', port: { number: 80 } } },
+  });
+  const verdictWith = (...more: RawObject[]) =>
+    ask({ object }, depsOf([...known, ...more], { portMode: 'files', ingress }));
   expect(verdictWith().errors).toEqual([]);
   expect(verdictWith(login)).toEqual(ask({ object }));
 });

@@ -8,6 +8,7 @@ import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
+import { faultOfUnit } from '#operator/admin/traffic/fault.ts';
 
 const [port, securePort] = [await reservePort(), await reservePort()];
 const origin = await startEchoUpstream('origin');
@@ -30,7 +31,12 @@ afterAll(async () => {
   await origin[Symbol.asyncDispose]();
 });
 
-const policy = (apiVersion: string, kind: string, spec: object) => ({ apiVersion, kind, metadata: { name: 'policy' }, spec });
+const policy = (apiVersion: string, kind: string, spec: object) => ({
+  apiVersion,
+  kind,
+  metadata: { name: 'policy' },
+  spec,
+});
 const backendTls = policy('gateway.networking.k8s.io/v1', 'BackendTLSPolicy', {
   targetRefs: [{ group: '', kind: 'Service', name: 'app' }],
   validation: { wellKnownCACertificates: 'System', hostname: 'app.test' },
@@ -49,7 +55,7 @@ it.each([
   ['the required filter of a listener', 'two', globalFilter('sso', [edge]), { without: 503, present: 400 }],
   ['a filter that is not required', 'one', globalFilter('sso', [edge]), { without: 200, present: 400 }],
   ['a BackendTLSPolicy for a server without TLS', 'one', backendTls, { without: 200, present: 502 }],
-  ['the policy of another controller', 'one', foreignLogin, { without: 200, present: 500 }],
+  ['the policy of another controller', 'one', foreignLogin, { without: 200, present: 503 }],
   ['a route for a part of the host', 'one', adminRoute, { without: 200, present: 400 }],
 ])('%s', async (_, host, protection, { without, present }) => {
   const status = async () => (await world.get(port, '/admin', host)).status;
@@ -66,4 +72,10 @@ it('the metric names each missing filter', async () => {
     '{object_namespace="default",name="login"} 1',
     '{object_namespace="default",name="sso"} 1',
   ]);
+});
+
+it('the cause that the console and `top` give for a closed HTTPRoute names the filter', () => {
+  const { compiler, statuses } = world.control;
+  const fault = faultOfUnit(compiler.units(), statuses.all, 'rule/HTTPRoute/default/route/default/edge/two');
+  expect(fault).toContain('requires GlobalFilter default/sso');
 });

@@ -263,12 +263,25 @@ it('status names a missing required filter, but not one that it leaves unread', 
   using shop = await TestNamespace.create();
   const spec = { ingressClassName: 'edge', defaultBackend: { service: { name: 'app', port: { number: 80 } } } };
   await shop.apply({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'web' }, spec });
-  await using _ = await deployOperator(own, 'edge', [`--namespace=${shop.name}`, '--ingress-class=edge', '--required-filters=login']);
-  const status = async (...flags: string[]) => (await easegress(['status', '--release', `${own.name}/edge`, ...flags])).out;
+  await using _ = await deployOperator(own, 'edge', [
+    `--namespace=${shop.name}`,
+    '--ingress-class=edge',
+    '--required-filters=login',
+  ]);
+  const status = async (...flags: string[]) =>
+    (await easegress(['status', '--release', `${own.name}/edge`, ...flags])).out;
   const scopes = [[], ['--namespace', shop.name]];
   for (const flags of scopes) expect(await status(...flags)).toContain(`requires GlobalFilter ${own.name}/login`);
-  await own.apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'login' }, stringData: { users: 'ann:{PLAIN}word' } });
+  await own.apply({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'login' },
+    stringData: { users: 'ann:{PLAIN}word' },
+  });
   const basicAuth = { users: { valueFrom: { secretKeyRef: { name: 'login', key: 'users' } } } };
-  await own.put('GlobalFilter', 'login', { targetRefs: [{ kind: 'IngressClass', name: 'edge' }], beforePipeline: { filters: [{ name: 'login', kind: 'Validator', basicAuth }] } });
+  await own.put('GlobalFilter', 'login', {
+    targetRefs: [{ kind: 'IngressClass', name: 'edge' }],
+    beforePipeline: { filters: [{ name: 'login', kind: 'Validator', basicAuth }] },
+  });
   for (const flags of scopes) expect(await status(...flags)).not.toMatch(/requires|has errors/);
 });

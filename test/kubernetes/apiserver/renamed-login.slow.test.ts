@@ -10,7 +10,11 @@ import { until } from '#test/support/until.ts';
 const rightsWithout = (denied: string) =>
   accessRules
     .filter(({ scope, feature }) => scope === 'watched' && feature === undefined)
-    .map(({ group, resources, verbs }) => ({ apiGroups: [group], resources, verbs: verbs.filter((verb) => verb !== denied) }));
+    .map(({ group, resources, verbs }) => ({
+      apiGroups: [group],
+      resources,
+      verbs: verbs.filter((verb) => verb !== denied),
+    }));
 
 it('loses no request, and the status tells of the wait', async () => {
   await using gateway = await Gateway.create({ limited: true });
@@ -25,7 +29,8 @@ it('loses no request, and the status tells of the wait', async () => {
     const reply = { name: 'reply', kind: 'Mock', rules: [{ match: {}, code: 200, body: name }] };
     await namespace.put('Pipeline', name, { filters: [{ name: 'login', kind: 'Validator', basicAuth }, reply] });
   };
-  const routeTo = (backend: string) => namespace.put('HTTPServer', 'web', { address: '127.0.0.1', port, rules: [{ paths: [{ backend }] }] });
+  const routeTo = (backend: string) =>
+    namespace.put('HTTPServer', 'web', { address: '127.0.0.1', port, rules: [{ paths: [{ backend }] }] });
   const answers = new Set<string>();
   const call = async (): Promise<string> => {
     const { status, body } = await ask(port, get('/', 'web', `Authorization: Basic ${btoa('ann:word')}`));
@@ -39,7 +44,7 @@ it('loses no request, and the status tells of the wait', async () => {
     });
   await namespace.grant(rightsWithout(''));
   await labelSecret();
- await putPipeline('old');
+  await putPipeline('old');
   await routeTo('old');
   await fleet.startOperator();
   await fleet.startProxy(1);
@@ -47,10 +52,10 @@ it('loses no request, and the status tells of the wait', async () => {
 
   await namespace.grant(rightsWithout('get'));
   await until('a read has failed', async () => {
- await labelSecret();
- return (await gateway.log('operator')).includes('cannot read a Secret');
-});
- await putPipeline('new');
+    await labelSecret();
+    return (await gateway.log('operator')).includes('cannot read a Secret');
+  });
+  await putPipeline('new');
   await untilPending('Pipeline', 'new');
   await routeTo('new');
   await namespace.remove('Pipeline', 'old');
