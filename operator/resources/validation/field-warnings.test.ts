@@ -129,6 +129,12 @@ describe('a syntax that the field lacks', () => {
       'instead of `stripPrefix`',
       path,
     ],
+    [
+      '{{ .req.Host }}',
+      'constant',
+      'takes variables',
+      filter('ForwardAuth', "url: http://a, cache: { key: '…', durations: {} }"),
+    ],
     ['$remote_addr', '${CLUSTER} ${cluster_name}', 'Rewriter', header],
     ['$1', '$2y$10$abc for $1.50', '"$1"', header],
     ['$(headers.host)', 'geolocation=(self)', 'sent as it is', header],

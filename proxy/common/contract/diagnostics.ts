@@ -108,7 +108,7 @@ export const diagnosticCodes = {
     severity: 'warning',
     title: 'Unknown field',
     cause: 'There is no such field, so it has no effect.',
-    remedy: 'Use the field that the message suggests, or delete this one.',
+    remedy: 'Use the field that the message suggests.',
   },
   UnknownProtectingField: {
     severity: 'error',
@@ -153,7 +153,7 @@ export const diagnosticCodes = {
     title: 'Previous version is served',
     cause: 'The last edit in a folder of manifests made an object invalid or its file unreadable, so it is refused.',
     remedy:
-      'Correct the other errors of the object. Until then the version before the edit is served, but not after a restart. To stop serving it, delete the object.',
+      'Correct the other errors. Until then the previous version is served, but not after a restart. To stop serving it, delete the object.',
   },
   // ── certificates ──
   CertificateInvalid: {
@@ -346,15 +346,14 @@ export const diagnosticCodes = {
     severity: 'warning',
     title: '`*` in a path is plain text',
     cause: 'A path ends with `*`, which matches a literal `*`, not everything below the path.',
-    remedy: 'Remove the `*`, and use `pathPrefix` in an HTTPServer or `pathType: Prefix` in an Ingress.',
+    remedy: 'Use a prefix without the `*`.',
   },
   LiteralPattern: {
     severity: 'warning',
     title: 'Pattern is compared as plain text',
     cause:
       'A path or host looks like a regular expression or a template, in a field that takes plain text. No request matches it.',
-    remedy:
-      'In an Ingress, use the path without the pattern, with `pathType: Prefix` for everything below it. In an HTTPServer, use `pathRegexp` or `hostRegexp`.',
+    remedy: 'Use the prefix or expression that the message suggests.',
   },
   // ── ports and hosts ──
   ...poolDiagnostics,

@@ -33,7 +33,7 @@ export const maxForwardedBody = 16 * 1024 * 1024;
 const cache = z
   .strictObject({
     key: requiredText('Text with variables that identifies a session, such as `$cookie_session`.', maxTextLength).meta(
-      lacks([/^[^$]+$/], 'has no variable, so it does not tell sessions apart; write one such as `$cookie_session`'),
+      onlyVariables,
     ),
     durations: map(durationField('Maximum age.'), 128, 'How long to keep a verdict, by status code or `any`.').refine(
       (durations) => Object.keys(durations).every((status) => /^([2-4]\d\d|any)$/.test(status)),

@@ -4,7 +4,7 @@ import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { RequestObject, ResponseObject } from './template-http.ts';
 import { knownFields } from './template-mistakes.ts';
 
-function findings(kind: string, template: string): unknown {
+function findings(kind: string, template: string) {
   const schema = filterSchemas.get(kind);
   return schema?.check?.(schema.spec.parse({ template }));
 }
