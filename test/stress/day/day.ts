@@ -9,8 +9,8 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { type DaySettings, parseSteps } from './plan.ts';
 
-/** 0.7.0. */
-const previousRelease = 'a0671e7c';
+/** 0.8.0. */
+const previousRelease = '870fb90b';
 const root = path.join(import.meta.dirname, '../../..');
 
 const { values } = parseArgs({
