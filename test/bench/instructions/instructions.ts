@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { cli } from '#test/support/command.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
@@ -14,7 +15,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { makeCertificate } from '../compare/certificates.ts';
 import { browserHeaders, parseH2load } from '../compare/load.ts';
 import { apiPath, startOrigin } from '../compare/origin.ts';
-import { atMost, type Figure, noted, type Settings } from '../figures.ts';
+import { atMost, type Figure, noted, rangeOf, type Settings } from '../figures.ts';
 import { startPinned } from '../processes.ts';
 import { instructionsByFunction, profileFlags } from './callgrind.ts';
 
@@ -36,6 +37,7 @@ const rounds = 3;
 const listedFunctions = 25;
 
 const nodeFlags = [
+  `--require=${path.join(import.meta.dirname, 'counting-clock.cjs')}`,
   '--perf-basic-prof',
   '--no-concurrent-recompilation',
   // Valgrind runs the warm-up many times slower, so V8 is told to optimise sooner than usual.
@@ -59,6 +61,10 @@ export async function measureInstructions(
   // With --perf-basic-prof, V8 always writes its map to this path.
   const perfMap = `/tmp/perf-${gateway.pid}.map`;
   using _map = { [Symbol.dispose]: () => rmSync(perfMap, { force: true }) };
+  // The first clients end the gateway's own warm-up, which needs the real clock. The signal then replaces that clock.
+  await sendRequests('http1', ports, 32);
+  await sleep(5000);
+  process.kill(gateway.pid, 'SIGUSR2');
   const figures: Figure[] = [];
   let dumps = 0;
   for (const scenario of wanted) {
@@ -133,5 +139,6 @@ function lowestCount(scenario: Scenario, counts: readonly Map<string, number>[])
     console.error(`${String(Math.round(count / countedRequests)).padStart(8)}  ${name.slice(0, 110)}`);
   const what = `instructions for a browser's request, ${scenarios[scenario].title}`;
   const perRequest = lowest / countedRequests;
-  return scenario === 'http1' ? atMost(what, http1Limit, perRequest) : noted(what, perRequest);
+  const figure = scenario === 'http1' ? atMost(what, http1Limit, perRequest) : noted(what, perRequest);
+  return { ...figure, detail: `rounds: ${rangeOf(totals.map((total) => total / countedRequests))}` };
 }
