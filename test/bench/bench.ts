@@ -7,7 +7,7 @@ import { cpus, tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
-import { type Figure, type Settings, tableLine } from './figures.ts';
+import { type Figure, isRegression, type Settings, tableLine } from './figures.ts';
 import { type Result, writePage } from './page.ts';
 
 const { values: flags } = parseArgs({
@@ -127,6 +127,11 @@ if (flags.write) {
   // The page does not show whether the comparisons with the last release have passed.
   const misses = results.filter(({ passed }) => passed === false);
   console.error([`${misses.length} figures missed:`, ...misses.map((miss) => tableLine(miss.row, miss))].join('\n'));
+}
+
+for (const regression of results.filter(isRegression)) {
+  console.error(`regression: ${tableLine(regression.row, regression)}`);
+  process.exitCode = 1;
 }
 
 /**

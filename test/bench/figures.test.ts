@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { atMost, ratioOf, shareOf, tableLine } from './figures.ts';
+import { atMost, isRegression, noisyReleaseCheck, ratioOf, releaseCheck, shareOf, tableLine } from './figures.ts';
 
 it('takes ratios within a round, so that a noisy round counts once', () => {
   expect(ratioOf('cpu', 1.3, [12, 120, 20], [10, 100, 10])).toMatchObject({ value: '1.20 (1.20–2)', passed: true });
@@ -15,6 +15,17 @@ it('never shows a guard as a goal that is met', () => {
     '| `base` | CPU | 1.50 | guard ≤ 2 | held |  |',
     '| `base` | CPU | 2.50 | guard ≤ 2 | missed |  |',
   ]);
+});
+
+it.each([
+  ['a missed goal', false, atMost('CPU', 2, 3)],
+  ['a guard that holds', false, atMost('CPU', { guard: 2 }, 2)],
+  ['a missed guard', true, atMost('CPU', { guard: 2 }, 3)],
+  ['more CPU than the last release', true, releaseCheck('CPU', [12], [10])],
+  ['noisy rounds that overlap with those of the release', false, noisyReleaseCheck('served', [30, 35, 50], [50, 80])],
+  ['noisy rounds that are all worse', true, noisyReleaseCheck('served', [30, 35, 40], [50, 80])],
+])('takes %s for a regression: %s', (_, expected, figure) => {
+  expect(isRegression(figure)).toBe(expected);
 });
 
 it('writes a miss as .ci/run looks for it', () => {

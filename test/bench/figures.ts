@@ -83,6 +83,23 @@ export function releaseCheck(what: string, own: readonly number[], released: rea
   return { ...ratioOf(what, maxRatioToRelease, own, released), isReleaseCheck: true };
 }
 
+/**
+ * For results of which more is better, and whose rounds differ too much for a median. The check is only missed if even
+ * our best round is clearly below the release's worst.
+ */
+export function noisyReleaseCheck(what: string, own: readonly number[], released: readonly number[]): Figure {
+  const least = Math.min(...released) / maxRatioToRelease;
+  const [target, detail] = [`best round ≥ ${shown(least)}`, `the release: ${rangeOf(released)}`];
+  return { what, value: rangeOf(own), target, passed: Math.max(...own) >= least, detail, isReleaseCheck: true };
+}
+
+/** A missed guard or comparison with the last release fails the run. A missed goal does not. */
+export function isRegression(figure: Figure): boolean {
+  return figure.passed === false && guards(figure);
+}
+
+const guards = ({ isGuard, isReleaseCheck }: Figure): boolean => isGuard === true || isReleaseCheck === true;
+
 /** CPU that a feature adds, in percent of a plain request. */
 export function shareOf(what: string, micros: number, plain: PlainCost, target?: Limit): Figure {
   const [title, percent] = [`CPU of ${what}, in plain requests`, (100 * micros) / plain];
@@ -103,8 +120,9 @@ export function quantile(values: readonly number[], share: number): number {
 
 export const median = (values: readonly number[]): number => quantile(values, 0.5);
 
-export function tableLine(row: string, { what, value, target = '', isGuard, passed, detail = '' }: Figure): string {
-  const [limit, success] = isGuard === true ? [`guard ${target}`, 'held'] : [target, 'met'];
+export function tableLine(row: string, figure: Figure): string {
+  const { what, value, target = '', passed, detail = '' } = figure;
+  const [limit, success] = guards(figure) ? [`guard ${target}`, 'held'] : [target, 'met'];
   const verdict = passed === undefined ? '' : passed ? success : 'missed';
   return `| ${[`\`${row}\``, what, value, limit, verdict, detail].join(' | ')} |`;
 }

@@ -62,6 +62,14 @@ class Http2Client {
     socket.write(frame(type.headers, 5, this.lastStream, this.request));
   }
 
+  /** Sends several requests in one write. */
+  askTogether(count: number, tally: Tally, due: number): void {
+    const { socket } = this;
+    socket?.cork();
+    for (let request = 0; request < count; request++) this.ask(tally, due);
+    socket?.uncork();
+  }
+
   cancelOverdue(now: number): void {
     for (const [id, { due }] of this.streams) {
       if (due > now) return;
@@ -130,10 +138,11 @@ export class Crowd implements Disposable {
     return this.clients.every(({ streams }) => streams.size === 0);
   }
 
-  /** Responses still count after this has resolved. */
-  offer(perSecond: number, seconds: number | AbortSignal): Promise<Tally> {
+  /** Responses still count after this has resolved. A client sends `batch` requests at once, which saves it CPU. */
+  offer(perSecond: number, seconds: number | AbortSignal, batch = 1): Promise<Tally> {
     return atRate(perSecond, seconds, (tally) => {
-      this.clients[tally.sent % this.clients.length]?.ask(tally, performance.now() + this.timeoutMs);
+      const client = this.clients[(tally.sent / batch) % this.clients.length];
+      client?.askTogether(batch, tally, performance.now() + this.timeoutMs);
     });
   }
 

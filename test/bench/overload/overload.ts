@@ -12,8 +12,8 @@ import { makeCertificate } from '../compare/certificates.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
 import { isReady } from '../compare/first-seconds.ts';
 import { startOrigin } from '../compare/origin.ts';
-import { atMost, exactly, type Figure, median, noted, rangeOf, type Settings, shown } from '../figures.ts';
-import { easegressOne, easegressTwo } from '../peers/easegress.ts';
+import { atMost, exactly, type Figure, median, noisyReleaseCheck, noted, rangeOf, type Settings, shown } from '../figures.ts';
+import { easegressOne, easegressTwo, releasedOne } from '../peers/easegress.ts';
 import { nginx } from '../peers/nginx.ts';
 import { type Peer, plainTask, secondHost } from '../peers/peer.ts';
 import { accepts, startPinned } from '../processes.ts';
@@ -23,6 +23,7 @@ import { atRate, Crowd, newTally, type Tally, visit } from './open-loop.ts';
 
 const mainHost = 'bench.test';
 const millicores = 200;
+const wholeCore = 1000;
 const limitMebibytes = 320;
 /** The rest of the limit is for Envoy's code and the kernel's sockets. */
 const envoy = managedEnvoy(0.75 * limitMebibytes * 2 ** 20);
@@ -53,55 +54,100 @@ function peersOf(own: Peer, { short }: Settings, names: readonly string[] | unde
   return [{ ...own, name: 'easegress' }, ...[nginx, envoy].filter(({ name }) => names?.includes(name) ?? !short)];
 }
 
+type Rush = Awaited<ReturnType<typeof rush>>;
+/** The rounds of each gateway by its name. Ours is the first. */
+type Rushes = ReadonlyMap<string, readonly Rush[]>;
+
 export async function measureOverload(settings: Settings, names?: readonly string[]): Promise<Figure[]> {
-  await using origin = await startOrigin(settings.dir);
-  const results = new Map<string, Awaited<ReturnType<typeof rush>>[]>();
-  for (let round = 0; round < settings.rounds; round++) {
-    for (const peer of peersOf(easegressOne, settings, names)) {
-      const result = await rush(peer, { dir: settings.dir, upstreamPort: origin.port });
-      console.error(peer.name, JSON.stringify(result));
+  const peers = peersOf(easegressOne, settings, names);
+  const whole = await rushInTurn(peers, wholeCore, settings);
+  const small = await rushInTurn([...peers, releasedOne], millicores, settings);
+  const guard = (what: string, key: keyof Rush): Figure => {
+    const of = (name: string): number[] => small.get(name)?.map((round) => round[key]) ?? [];
+    const title = `${millicores}m: ${what} in %, beside ${releasedOne.name}`;
+    return noisyReleaseCheck(title, of('easegress'), of(releasedOne.name));
+  };
+  return [
+    ...rushFigures(whole, wholeCore),
+    ...rushFigures(new Map([...small].filter(([name]) => name !== releasedOne.name)), millicores),
+    guard('responses in the rush ÷ capacity', 'during'),
+    guard('responses after the rush', 'after'),
+    guard('responses of the quiet host', 'quiet'),
+  ];
+}
+
+async function rushInTurn(peers: readonly Peer[], quota: number, { dir, rounds }: Settings): Promise<Rushes> {
+  await using origin = await startOrigin(dir);
+  const results = new Map<string, Rush[]>();
+  for (let round = 0; round < rounds; round++) {
+    for (const peer of peers) {
+      const result = await rush(peer, quota, { dir, upstreamPort: origin.port });
+      console.error(peer.name, `${quota}m`, JSON.stringify(result));
       results.set(peer.name, [...(results.get(peer.name) ?? []), result]);
     }
   }
-  const figure = (what: string, key: keyof Awaited<ReturnType<typeof rush>>, unit: string, least?: number): Figure => {
+  return results;
+}
+
+/** Only a whole core has targets. A small quota stops the gateway for most of every 100 ms, so its results vary widely. */
+function rushFigures(results: Rushes, quota: number): Figure[] {
+  const isWhole = quota === wholeCore;
+  const figure = (title: string, key: keyof Rush, unit: string, least?: number): Figure => {
     const [own, ...others] = Array.from(results, ([name, rounds]) => ({ name, values: rounds.map((one) => one[key]) }));
     const detail = others.map(({ name, values }) => `${name} ${shown(median(values), unit)}`).join('; ');
     const ours = own?.values ?? [];
-    const verdict = least === undefined ? {} : { target: `≥ ${least}${unit}`, passed: median(ours) >= least };
+    const verdict = isWhole && least !== undefined && { target: `≥ ${least}${unit}`, passed: median(ours) >= least };
+    const what = `${isWhole ? 'a whole core' : `${quota}m`}, ${title}`;
     return { what, value: `${shown(median(ours), unit)} (${rangeOf(ours)})`, detail, ...verdict };
   };
   return [
-    figure(`capacity over HTTP/2 with ${millicores}m of CPU`, 'capacity', '/s'),
+    figure('capacity over HTTP/2', 'capacity', '/s'),
     figure('three times the capacity: responses within 1 s ÷ capacity', 'during', ' %', 80),
     figure('the same in the first 3 s of that rush', 'onset', ' %'),
     figure('five seconds after that rush: responses within 1 s', 'after', ' %', 99),
     figure('a quiet host during the whole rush: responses within 1 s', 'quiet', ' %', 95),
-    figure('new TLS connections at three times the capacity: served within 1 s ÷ capacity', 'storm', ' %'),
+    isWhole
+      ? figure('share of the rush in which the load generator was busy', 'generatorBusy', ' %')
+      : figure('new TLS connections at three times the capacity: served within 1 s ÷ capacity', 'storm', ' %'),
   ];
 }
 
-async function rush(peer: Peer, setup: Setup) {
+async function rush(peer: Peer, quota: number, setup: Setup) {
+  // With too few connections, their limit of streams would hold back the rush and so protect the gateway.
+  const scale = quota / millicores;
   await using group = new Cgroup('cpu');
   await using gateway = await startGateway(group.around(peer), setup);
   using _unlimited = { [Symbol.dispose]: () => group.limitCpu(null) };
-  using crowd = new Crowd(gateway.port, mainHost);
+  using crowd = new Crowd(gateway.port, mainHost, { size: 100 * scale });
   using neighbour = new Crowd(gateway.port, secondHost, { size: 2 });
   // In its first half minute, V8 compiles a process and collects the garbage of its start, which lowers the capacity.
   const warmUpSeconds = peer.isCompiled === true ? 1 : 35;
   await Promise.all([crowd.saturate(warmUpSeconds), neighbour.offer(20, warmUpSeconds)]);
-  group.limitCpu(millicores);
+  group.limitCpu(quota);
   const capacity = await capacityOf(crowd, 2);
   // Envoy's manager would lower the capacities, so it only learns of the CPU while they are not measured.
   const manage = () => (peer === envoy ? injectCpuShare(gateway, group) : null);
   using inRush = manage();
   await crowd.offer(0.4 * capacity, 2);
   const quiet = neighbour.offer(20, 11);
-  const onset = await crowd.offer(3 * capacity, 3);
-  const during = await crowd.offer(3 * capacity, 8);
+  const beforeRush = performance.eventLoopUtilization();
+  const onset = await crowd.offer(3 * capacity, 3, scale);
+  const during = await crowd.offer(3 * capacity, 8, scale);
+  const { utilization } = performance.eventLoopUtilization(beforeRush);
   await crowd.offer(0.4 * capacity, 5);
   const after = await crowd.offer(0.4 * capacity, 2);
   await sleep(1000);
   inRush?.[Symbol.dispose]();
+  const result = {
+    capacity,
+    onset: (100 * onset.good) / 3 / capacity,
+    during: (100 * during.good) / 8 / capacity,
+    after: percentGood(after),
+    quiet: percentGood(await quiet),
+    generatorBusy: 100 * utilization,
+  };
+  // A handshake costs the client as much as the gateway, so one core of clients cannot overload a whole core with them.
+  if (quota === wholeCore) return { ...result, storm: Number.NaN };
   // The storm must not inherit a backlog from the rush.
   group.limitCpu(null);
   await handshakesPerSecond(gateway.port, 1);
@@ -112,15 +158,7 @@ async function rush(peer: Peer, setup: Setup) {
   await atRate(3 * handshakes, 4, visitors);
   const storm = await atRate(3 * handshakes, 4, visitors);
   await sleep(1000);
-  return {
-    capacity,
-    onset: (100 * onset.good) / 3 / capacity,
-    during: (100 * during.good) / 8 / capacity,
-    after: percentGood(after),
-    quiet: percentGood(await quiet),
-    handshakes,
-    storm: (100 * storm.good) / 4 / handshakes,
-  };
+  return { ...result, handshakes, storm: (100 * storm.good) / 4 / handshakes };
 }
 
 /** The best second counts, because a capacity that is measured too low would make the load too easy. */
