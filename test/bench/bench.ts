@@ -52,6 +52,7 @@ const podNetwork = path.join(root, 'hack/cluster/pod-network.sh');
 const gatewayApiRows = ['listener-sets', 'attached-routes', 'route-changes', 'failing-pod', 'policy-edit'];
 
 const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Figure[]>>> = {
+  mixed: () => program('mixed/mixed.ts', podNetwork, 'taskset', '-c', '0'),
   ...comparedRows(flags.peers?.split(',')),
   'first-seconds': async (own) => (await import('./compare/first-seconds.ts')).measureFirstSeconds(own),
   overload: async (own) => (await overloadRows()).measureOverload(own, flags.peers?.split(',')),

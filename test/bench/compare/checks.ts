@@ -110,7 +110,7 @@ function tlsFaults(socket: TLSSocket, row: Row): string[] {
   return faults;
 }
 
-async function countsOf({ peer, logFile, adminPort }: Contestant): Promise<{ lines: number; requests: number }> {
+export async function countsOf({ peer, logFile, adminPort }: Contestant): Promise<{ lines: number; requests: number }> {
   return { lines: await lineCount(logFile), requests: peer.metrics === true ? await requestsCounted(adminPort) : 0 };
 }
 
@@ -122,7 +122,7 @@ async function requestsCounted(adminPort: number): Promise<number> {
 }
 
 /** Waits until the file has stopped growing: the gateways write their logs in batches. */
-async function settled(file: string): Promise<void> {
+export async function settled(file: string): Promise<void> {
   let size = -1;
   for (let tries = 0; tries < 40; tries++) {
     const now = await lineCount(file);

@@ -61,8 +61,8 @@ export async function measureInstructions(
   // With --perf-basic-prof, V8 always writes its map to this path.
   const perfMap = `/tmp/perf-${gateway.pid}.map`;
   using _map = { [Symbol.dispose]: () => rmSync(perfMap, { force: true }) };
-  // The first clients end the gateway's own warm-up, which needs the real clock. The signal then replaces that clock.
-  await sendRequests('http1', ports, 32);
+  // The first client ends the gateway's own warm-up, which needs the real clock. The signal then replaces that clock.
+  await (await fetch(`http://127.0.0.1:${ports.http1}${apiPath}`, { headers: { connection: 'close' } })).text();
   await sleep(5000);
   process.kill(gateway.pid, 'SIGUSR2');
   const figures: Figure[] = [];

@@ -15,15 +15,20 @@ export const envoy: Peer = {
       address: address(port),
       filter_chains: [{ filters: [connectionFilter(args)], ...transport(args.task) }],
     };
-    const file = path.join(dir, 'envoy.json');
     const { secondPort } = args.task;
     const second = secondPort === undefined ? [] : [cluster({ ...args, upstreamPort: secondPort }, 'second')];
     const clusters = [cluster(args, 'origin'), ...second];
-    writeFileSync(file, JSON.stringify({ static_resources: { listeners: [listener], clusters } }));
-    const flags = ['--concurrency', '1', '--log-level', 'error', '--disable-hot-restart'];
-    return [envoyBinary(), '-c', file, ...flags, '--file-flush-interval-msec', '500'];
+    return envoyCommand(dir, { listeners: [listener], clusters });
   },
 };
+
+/** Writes the static resources into `dir`, and returns the command that serves them. */
+export function envoyCommand(dir: string, resources: object): string[] {
+    const file = path.join(dir, 'envoy.json');
+    writeFileSync(file, JSON.stringify({ static_resources: resources }));
+    const flags = ['--concurrency', '1', '--log-level', 'error', '--disable-hot-restart'];
+    return [envoyBinary(), '-c', file, ...flags, '--file-flush-interval-msec', '500'];
+}
 
 function connectionFilter({ logFile, task }: PeerArgs): object {
   const second = [{ match: { prefix: '/' }, route: { cluster: 'second', timeout: '60s' } }];
@@ -45,7 +50,7 @@ function connectionFilter({ logFile, task }: PeerArgs): object {
   };
 }
 
-function transport({ certificate }: Task): object {
+export function transport({ certificate }: Pick<Task, 'certificate'>): object {
   if (certificate === null) return {};
   const pair = {
     certificate_chain: { filename: certificate.certificate },

@@ -9,6 +9,10 @@ const httpLocation =
   'location / { proxy_pass http://origin; proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $http_host; proxy_max_temp_file_size 0; }';
 const grpcLocation = 'location / { grpc_pass grpc://origin; }';
 
+export const corsHeaders = `add_header Access-Control-Allow-Origin $http_origin; add_header Access-Control-Allow-Credentials true;
+    add_header Access-Control-Allow-Methods "GET, PUT, POST, DELETE, PATCH, OPTIONS"; add_header Access-Control-Max-Age 1728000;
+    add_header Access-Control-Allow-Headers "DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization";`;
+
 /** What ingress-nginx makes of `tenAnnotations`, without its Lua code. */
 const annotatedLocation = `location ~* "^/data(/|$)(.*)" {
   deny 203.0.113.0/24; limit_req zone=rps burst=5000000 nodelay; client_max_body_size 8m; proxy_read_timeout 600s;
@@ -16,9 +20,7 @@ const annotatedLocation = `location ~* "^/data(/|$)(.*)" {
   if ($request_method = OPTIONS) { set $cors \${cors}options; }
   if ($cors = trueoptions) { return 204; }
   if ($cors = true) {
-    add_header Access-Control-Allow-Origin $http_origin; add_header Access-Control-Allow-Credentials true;
-    add_header Access-Control-Allow-Methods "GET, PUT, POST, DELETE, PATCH, OPTIONS"; add_header Access-Control-Max-Age 1728000;
-    add_header Access-Control-Allow-Headers "DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization";
+    ${corsHeaders}
   }
   proxy_set_header Host shop.internal; proxy_set_header Connection ""; proxy_http_version 1.1;
   proxy_set_header X-Request-ID $request_id; proxy_set_header X-Real-IP $remote_addr; proxy_set_header X-Forwarded-For $remote_addr;

@@ -2,20 +2,27 @@
 
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { installed, type Peer } from './peer.ts';
+import { installed, type Peer, type PeerArgs } from './peer.ts';
 
 export const traefikBinary = installed('traefik-3.7.1/bin/traefik');
 
 export const traefik: Peer = {
   name: 'traefik',
   isCompiled: true,
-  prepare({ task: { certificate, grpc }, dir, port, upstreamPort, logFile }) {
-    const file = path.join(dir, 'routes.yaml');
+  prepare(args) {
+    const { certificate, grpc } = args.task;
     const router = { rule: 'PathPrefix(`/`)', service: 'origin', ...(certificate === null ? {} : { tls: {} }) };
-    const origin = { loadBalancer: { servers: [{ url: `${grpc ? 'h2c' : 'http'}://127.0.0.1:${upstreamPort}` }] } };
+    const origin = { loadBalancer: { servers: [{ url: `${grpc ? 'h2c' : 'http'}://127.0.0.1:${args.upstreamPort}` }] } };
     const defaultCertificate = { certFile: certificate?.certificate, keyFile: certificate?.key };
     const tls = certificate === null ? {} : { tls: { stores: { default: { defaultCertificate } } } };
-    writeFileSync(file, JSON.stringify({ http: { routers: { router }, services: { origin } }, ...tls }));
+    return traefikCommand(args, { http: { routers: { router }, services: { origin } }, ...tls });
+  },
+};
+
+/** Writes the dynamic configuration, and returns the command that serves it. */
+export function traefikCommand({ dir, port, logFile }: PeerArgs, configuration: object): string[] {
+    const file = path.join(dir, 'routes.yaml');
+writeFileSync(file, JSON.stringify(configuration));
     const flags = {
       'entrypoints.web.address': `127.0.0.1:${port}`,
       'providers.file.filename': file,
@@ -31,5 +38,4 @@ export const traefik: Peer = {
       traefikBinary,
       ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
     ];
-  },
-};
+}

@@ -1,0 +1,115 @@
+// The row `mixed`: the varied traffic of a cluster with 300 hosts. One repeated request, as in the other rows, flatters a
+// JIT compiler. bench.ts runs this program in a network namespace, and ../README.md has the method.
+
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
+import { countsOf, settled } from '../compare/checks.ts';
+import { type Contestant, startContestant } from '../compare/contestant.ts';
+import { isReady } from '../compare/first-seconds.ts';
+import { type Figure, noted, quantile, report, shown } from '../figures.ts';
+import { type Peer, plainTask } from '../peers/peer.ts';
+import { anonymousMb, preciseCpuMicros, startPinned } from '../processes.ts';
+import { Clients } from './clients.ts';
+import { easegressFor } from './easegress.ts';
+import { envoyFor } from './envoy.ts';
+import { nginxFor } from './nginx.ts';
+import { makeSites } from './sites.ts';
+import { traefikFor } from './traefik.ts';
+import { makeVisits } from './visits.ts';
+
+type Result = Readonly<Record<'cpu' | 'p99' | 'memory' | 'rate', number>>;
+
+if (process.env['EASEGRESS_POD_ADDRESSES'] === undefined) throw new Error('run this with hack/cluster/pod-network.sh');
+
+const isShort = process.argv.includes('--short');
+/** All gateways get the warm-up that V8 needs, so that the same requests are measured for each. */
+const size = isShort
+  ? { teams: 2, visits: 100, rate: 300, warmUpSeconds: 2, seconds: 4 }
+  : { teams: 20, visits: 1000, rate: 1000, warmUpSeconds: 40, seconds: 30 };
+
+using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'bench-mixed-'));
+const dir = scratch.path;
+const sites = makeSites(dir, size.teams);
+const visits = makeVisits(sites, size.visits);
+const upstreamPort = await reservePort();
+const originCommand = [process.execPath, path.join(import.meta.dirname, 'origin-server.ts'), String(upstreamPort)];
+await using _origin = await startPinned(originCommand, '0', upstreamPort, path.join(dir, 'origin-stderr'));
+
+const results = new Map<string, Result>();
+for (const peer of [easegressFor(sites, await reservePort()), envoyFor(sites), traefikFor(sites), nginxFor(sites)])
+  results.set(peer.name, await measure(peer));
+
+const title = `mixed traffic of ${sites.length} hosts`;
+report(
+  headline('CPU', 'cpu', ' µs'),
+  headline('p99', 'p99', ' ms'),
+  headline('anonymous memory', 'memory', ' MB'),
+  ...['envoy', 'traefik', 'nginx'].map(cpuRatio),
+  compared('requests', 'rate', '/s'),
+);
+
+/** The load never pauses, because a gateway would collect its garbage in a pause, where that work is not counted. */
+async function measure(peer: Peer): Promise<Result> {
+  await using gateway = await startContestant(peer, { task: plainTask, dir, upstreamPort, cores: '1' });
+  const clients = new Clients(gateway.port);
+  await until(`${peer.name} is ready`, () => serves(gateway, clients), 120);
+  const stop = new AbortController();
+  const running = clients.run(visits, size.rate, stop.signal);
+  await sleep(1000 * size.warmUpSeconds);
+  const [cpuBefore, responsesBefore] = [preciseCpuMicros(gateway.pid), clients.latencies.length];
+  const memory: number[] = [];
+  while (memory.length < size.seconds) {
+    await sleep(1000);
+    memory.push(anonymousMb(gateway.pid));
+  }
+  const latencies = clients.latencies.slice(responsesBefore);
+  const cpu = (preciseCpuMicros(gateway.pid) - cpuBefore) / latencies.length;
+  stop.abort();
+  await running;
+  await check(gateway, clients);
+  return { cpu, p99: quantile(latencies, 0.99), memory: Math.max(...memory), rate: latencies.length / size.seconds };
+}
+
+/** Traefik opens its port before it has read its routes. The probe sends no request, so that it leaves no log line. */
+async function serves({ peer, adminPort }: Contestant, clients: Clients): Promise<boolean> {
+  if (peer.metrics === true) return isReady(adminPort);
+  const socket = visits[0] && (await clients.connect(visits[0]).catch(() => undefined));
+  socket?.destroy();
+  await sleep(2000);
+  return socket !== undefined;
+}
+
+async function check(gateway: Contestant, { faults, latencies }: Clients): Promise<void> {
+  const { name, metrics } = gateway.peer;
+  if (faults.length > 0) throw new Error(`${name} failed ${faults.length} visits:\n${faults.slice(0, 10).join('\n')}`);
+  await settled(gateway.logFile);
+  const [{ lines, requests }, sent] = [await countsOf(gateway), latencies.length];
+  if (lines !== sent) throw new Error(`${name} logged ${lines} lines for ${sent} requests`);
+  if (metrics === true && requests !== sent) throw new Error(`${name} counted ${requests} of ${sent} requests`);
+}
+
+function valueOf(name: string, key: keyof Result): number {
+  return results.get(name)?.[key] ?? Number.NaN;
+}
+
+function compared(what: string, key: keyof Result, unit: string): Figure {
+  const others = [...results].slice(1).map(([name, result]) => `${name} ${shown(result[key], unit)}`);
+  return { ...noted(`${title}: ${what}`, valueOf('easegress', key), unit), detail: others.join('; ') };
+}
+
+function headline(what: string, key: keyof Result, unit: string): Figure {
+  const figure = compared(what, key, unit);
+  const values = Object.fromEntries([...results].map(([name, result]) => [name, result[key]]));
+  return { ...figure, headline: { title: figure.what, unit, values } };
+}
+
+/** A short run ends before V8 has optimised our gateway, so it has no target. */
+function cpuRatio(name: string): Figure {
+  const ratio = valueOf('easegress', 'cpu') / valueOf(name, 'cpu');
+  const figure = noted(`${title}: CPU ÷ ${name}`, ratio);
+  return isShort || name === 'nginx' ? figure : { ...figure, target: '< 1', passed: ratio < 1 };
+}
