@@ -15,14 +15,18 @@ import { hosts } from './shop.ts';
 
 /** The requests of a proxy's steady clients together. */
 const steadyPerSecond = 20;
-/** Browsers load a page's files over HTTP/2, while other clients each open a connection. */
-const burst = { browsers: 10, files: 100, connections: 100 };
+/** A burst consists of groups. In each, a browser loads files over HTTP/2, while other clients each open a connection. */
+const group = { files: 100, connections: 10 };
+/** The memory limit of the proxies is sized for this many groups. */
+const maxGroups = 10;
+/** Half of the time from which EasegressRouteSlow counts a request, because the other activities need CPU too. */
+const burstMs = 1250;
 const upload = { pieces: 32, pieceBytes: 16_384, pauseMs: 250 };
 
-export function runClients(activities: Activities, proxies: Proxies): Promise<void>[] {
+export function runClients(activities: Activities, proxies: Proxies, burstGroups: number): Promise<void>[] {
   return [
     ...proxies.map((proxy) => runSteadyClients(activities, proxy)),
-    activities.repeat('bursts', 23, (round) => sendBurst(activities, balance(proxies, round))),
+    activities.repeat('bursts', 23, (round) => sendBurst(activities, balance(proxies, round), burstGroups)),
     ...[`https://${hosts.site}`, `http://${hosts.api}`].map((site) =>
       activities.repeat(`slow uploads to ${site}`, 9, async (round) => {
         const { text } = await balance(proxies, round).ask(`${site}/sum`, { body: slowBody() });
@@ -41,7 +45,7 @@ export function runClients(activities: Activities, proxies: Proxies): Promise<vo
 }
 
 async function runSteadyClients(activities: Activities, proxy: ProxyClient): Promise<void> {
-  const load = loadOn(proxy, activities);
+  const load = loadOn(proxy, activities.signal);
   const link = new Http2Link(load, true);
   await Promise.all([
     smallRequests(load, activities.tally('HTTP/1.1 requests', 100), true, false),
@@ -56,28 +60,51 @@ async function runSteadyClients(activities: Activities, proxy: ProxyClient): Pro
   link.close();
 }
 
-function loadOn({ plain, secure, ca }: ProxyClient, { signal }: Activities): MixedLoad {
+function loadOn({ plain, secure, ca }: ProxyClient, signal: AbortSignal): MixedLoad {
   return new MixedLoad({ plain, secure, ca, pace: new Pace(steadyPerSecond, signal), leavers: new Leavers() });
 }
 
-async function sendBurst(activities: Activities, proxy: ProxyClient): Promise<void> {
-  const tally = activities.tally('requests in bursts', 1000);
+/**
+ * Returns how many groups the slower proxy serves in `burstMs` on this machine. The groups are sent one after the other,
+ * so that the measurement itself makes no request slow.
+ */
+export async function measureBurstGroups(proxies: Proxies): Promise<number> {
+  const msPerGroup = async (proxy: ProxyClient): Promise<number> => {
+    const began = performance.now();
+    for (let sent = 0; sent < maxGroups; sent++) await sendGroup(proxy, (request) => request());
+    return (performance.now() - began) / maxGroups;
+  };
+  let groups = maxGroups;
+  for (const proxy of proxies) {
+    // The first pass lets V8 compile the code.
+    await msPerGroup(proxy);
+    groups = Math.min(groups, Math.floor(burstMs / (await msPerGroup(proxy))));
+  }
+  return Math.max(1, groups);
+}
+
+async function sendBurst(activities: Activities, proxy: ProxyClient, groups: number): Promise<void> {
+  const size = groups * (group.files + group.connections);
+  const tally = activities.tally(`requests in bursts of ${size}`, size);
   const began = performance.now();
+  const send = (): Promise<void> => sendGroup(proxy, (request) => activities.attempt(tally, request));
+  await Promise.all(Array.from({ length: groups }, send));
+  activities.note(`the burst at ${proxy.name} took ${Math.round(performance.now() - began)} ms`);
+}
+
+/** `attempt` runs one request, which throws if its response is wrong. */
+async function sendGroup(proxy: ProxyClient, attempt: (request: () => Promise<void>) => Promise<void>): Promise<void> {
   const sendAll = (count: number, get: (path: string) => Promise<string>): Promise<unknown> => {
     const check = async (n: number) =>
       demandEqual(`the response of ${proxy.name}`, await get(`/k/${n}`), expectedBody(n));
-    return Promise.all(Array.from({ length: count }, (_, n) => activities.attempt(tally, () => check(n))));
+    return Promise.all(Array.from({ length: count }, (_, n) => attempt(() => check(n))));
   };
-  const load = loadOn(proxy, activities);
-  const browse = async (): Promise<void> => {
-    const link = new Http2Link(load, true);
-    await sendAll(burst.files, async (path) => String((await answerOf(link.open(path, {}, true))).body));
-    link.close();
-  };
+  const link = new Http2Link(loadOn(proxy, new AbortController().signal), true);
+  const browse = async (path: string) => String((await answerOf(link.open(path, {}, true))).body);
   const connect = async (path: string) =>
     (await proxy.ask(`http://${hosts.site}${path}`, { hasOwnConnection: true })).text;
-  await Promise.all([...Array.from({ length: burst.browsers }, browse), sendAll(burst.connections, connect)]);
-  activities.note(`the burst at ${proxy.name} took ${Math.round(performance.now() - began)} ms`);
+  await Promise.all([sendAll(group.files, browse), sendAll(group.connections, connect)]);
+  link.close();
 }
 
 async function* slowBody(): AsyncGenerator<Buffer> {

@@ -1,5 +1,5 @@
 // An ordinary month, in which nothing fails and so nothing may be lost. launch.ts starts this program in a network
-// namespace. docs/internals/development.md says what is judged, and how to read a failure.
+// namespace. README.md says what is judged, and how to read a failure.
 //
 //   install the shop |── previews, changes and clients ──|── rest ──| clocks pass every retention |
 //             tables      baseline of memory      memory    tables, alerts, logs    expiring tables
@@ -16,7 +16,7 @@ import { LoginServer } from '#test/support/servers/login-server.ts';
 import { startValkey } from '#test/support/servers/valkey-server.ts';
 import { Activities } from './activities.ts';
 import { runChanges, runClocks, untilServed } from './changes.ts';
-import { runClients } from './clients.ts';
+import { measureBurstGroups, runClients } from './clients.ts';
 import { Devices } from './devices.ts';
 import type { MonthSettings } from './launch.ts';
 import { allowancePerMinute, LimitClients } from './limits.ts';
@@ -119,13 +119,14 @@ async function passMonth(
   proxies: Proxies,
   { shop, limits, devices, teams }: Users,
 ): Promise<Figure[]> {
+  const burstGroups = await measureBurstGroups(proxies);
   const activities = new Activities(dir, minutes);
   setMaxListeners(0, activities.signal);
   const running = [
     runPreviews(activities, gateway.cluster.namespace.client, proxies),
     runClocks(activities, gateway),
     ...runChanges(activities, shop, proxies),
-    ...runClients(activities, proxies),
+    ...runClients(activities, proxies, burstGroups),
     ...runPeople(activities, shop, proxies),
     ...runPartner(activities, proxies),
     ...runTeams(activities, teams, proxies),

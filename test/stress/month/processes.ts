@@ -12,7 +12,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import type { MonthSettings } from './launch.ts';
 
-/** docs/operations/sizing.md gives about this memory for two threads, 100 routes and the 1,100 requests of a burst. */
+/** docs/operations/sizing.md gives about this memory for two threads, 100 routes and the 1,100 requests of a full burst. */
 export const proxyLimits = { millicores: 500, mebibytes: 384 };
 
 export interface Gateway {
