@@ -34,14 +34,14 @@ describe.each(readdirSync(folder))('the recorded session %s', (file) => {
   it('gets the same responses from the current operator', () => {
     const sessions = new Sessions({ log: silent, build: '0.1.0' });
     sessions.publish(delta(unitsOf(lines)));
-    sessions.shareTickets({ epoch: 41_000, bytes: Buffer.alloc(32, 7) });
+    if (lines.some(({ message }) => message.type === 'tickets')) sessions.shareTickets({ epoch: 41_000, bytes: Buffer.alloc(32, 7) });
     const received: ToProxy[] = [];
     const outlet = { send: (message: ToProxy) => received.push(structuredClone(message)) > 0, close: () => {} };
     const identity = { name: 'p', audiences: ['default'], validForMs: null };
     const session = sessions.open(identity, outlet, () => Promise.resolve(identity));
     for (const { from, message } of lines) if (from === 'proxy') session?.receive(message);
     const recorded = lines.flatMap(({ from, message }) => (from === 'operator' ? [message] : []));
-    session?.end('session lifetime');
+    for (const message of recorded) if (message.type === 'goodbye') session?.end(message.reason);
     expect(received.map(withoutChance)).toEqual(recorded.map(withoutChance));
   });
 });

@@ -15,7 +15,7 @@ const self = { name: 'proxy-1', build: '0.1.0', unitKinds: [], filterKinds: [] }
 
 interface Line {
   readonly from: 'proxy' | 'operator';
-  readonly message: { readonly type: string; readonly version?: string };
+  readonly message: { readonly type: string; readonly version?: string; readonly reason?: string };
 }
 
 function linesOf(file: string): Line[] {
@@ -49,10 +49,11 @@ async function receive(messages: readonly object[]): Promise<{ said: ToOperator[
 describe.each(readdirSync(folder))('the operator recorded in %s', (file) => {
   const lines = linesOf(file);
   const reported = lines.flatMap(({ from, message }) => (from === 'operator' ? [message] : []));
+  const goodbye = `goodbye ${reported.at(-1)?.reason}`;
 
   it('is understood, and its changes are applied and acknowledged', async () => {
     const { said, sink, events } = await receive(reported);
-    expect(events).toEqual(['welcomed', 'acknowledged', 'goodbye session lifetime']);
+    expect(events).toEqual(['welcomed', 'acknowledged', goodbye]);
     expect(sink.applied.map(({ version }) => version)).toEqual(
       reported.flatMap(({ type, version = '' }) => (type === 'commit' ? [version] : [])),
     );
@@ -71,6 +72,6 @@ describe.each(readdirSync(folder))('the operator recorded in %s', (file) => {
         : { ...message, added: { later: true } },
     );
     const { events } = await receive(later);
-    expect(events).toEqual(['welcomed', 'acknowledged', 'goodbye session lifetime']);
+    expect(events).toEqual(['welcomed', 'acknowledged', goodbye]);
   });
 });
