@@ -34,7 +34,8 @@ describe.each(readdirSync(folder))('the recorded session %s', (file) => {
   it('gets the same responses from the current operator', () => {
     const sessions = new Sessions({ log: silent, build: '0.1.0' });
     sessions.publish(delta(unitsOf(lines)));
-    if (lines.some(({ message }) => message.type === 'tickets')) sessions.shareTickets({ epoch: 41_000, bytes: Buffer.alloc(32, 7) });
+    if (lines.some(({ message }) => message.type === 'tickets'))
+      sessions.shareTickets({ epoch: 41_000, bytes: Buffer.alloc(32, 7) });
     const received: ToProxy[] = [];
     const outlet = { send: (message: ToProxy) => received.push(structuredClone(message)) > 0, close: () => {} };
     const identity = { name: 'p', audiences: ['default'], validForMs: null };

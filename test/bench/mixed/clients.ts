@@ -39,10 +39,11 @@ export class Clients {
   /** Repeats the visits at `rate` requests a second. After the signal, each open visit finishes its current step. */
   async run(visits: readonly Visit[], rate: number, signal: AbortSignal): Promise<void> {
     const begun: Promise<unknown>[] = [];
-    for (let due = performance.now(); !signal.aborted; ) {
+    for (let due = performance.now(); !signal.aborted;) {
       for (const visit of visits) {
         if (signal.aborted) break;
-        const noteFault = (error: unknown) => this.faults.push(`${visit.site.host}, ${visit.protocol}: ${String(error)}`);
+        const noteFault = (error: unknown) =>
+          this.faults.push(`${visit.site.host}, ${visit.protocol}: ${String(error)}`);
         begun.push(this.play(visit, signal).catch(noteFault));
         due += (1000 * visit.steps.flat().length) / rate;
         await sleep(Math.max(0, due - performance.now()));
@@ -82,7 +83,10 @@ export class Clients {
     const began = performance.now();
     const { status, headers, body } = await connection.send(call);
     let size = 0;
-    await finished(body.on('data', (chunk: Buffer) => (size += chunk.length)), { writable: false });
+    await finished(
+      body.on('data', (chunk: Buffer) => (size += chunk.length)),
+      { writable: false },
+    );
     this.latencies.push(performance.now() - began - Number(headers['x-waited-ms']));
     if (status !== call.expected.status || size !== call.expected.size)
       throw new Error(`${call.path} got ${status} with ${size} bytes`);
@@ -108,7 +112,7 @@ function overHttp2(socket: TLSSocket, host: string): Connection {
     send: (call) =>
       new Promise((resolve, reject) => {
         const target = { ':method': methodOf(call), ':authority': host, ':path': call.path };
- const stream = session.request({ ...target, ...call.headers });
+        const stream = session.request({ ...target, ...call.headers });
         stream.on('response', (headers) => resolve({ status: headers[':status'] ?? 0, headers, body: stream }));
         stream.on('error', reject).on('close', () => reject(closedEarly));
         if (call.bodyBytes > 0) stream.end('y'.repeat(call.bodyBytes));

@@ -31,7 +31,10 @@ export function easegressFor(sites: readonly Site[], plainPort: number): Peer {
 }
 
 function objectsOf({ name, team: namespace, host, certificate, extra, routes }: Site, upstreamPort: number) {
-  const pair = { certificate: readFileSync(certificate.certificate, 'utf8'), key: readFileSync(certificate.key, 'utf8') };
+  const pair = {
+    certificate: readFileSync(certificate.certificate, 'utf8'),
+    key: readFileSync(certificate.key, 'utf8'),
+  };
   const pathType = extra === 'rewrite' ? 'ImplementationSpecific' : 'Prefix';
   const paths = routes.map((route) => ({ path: route.path, pathType, backend: backend(route.service) }));
   const annotations = Object.fromEntries(

@@ -32,7 +32,9 @@ export function traefikFor(sites: readonly Site[]): Peer {
           const used = ['hsts', ...(middlewaresByExtra[extra] ?? [])];
           routers[service] = { rule: `Host("${host}") && ${match}`, service, middlewares: used, tls: {} };
           const servers = pods.map((pod) => ({ url: `http://${pod}:${args.upstreamPort}` }));
-          services[service] = { loadBalancer: { servers, ...(extra === 'timeout' && { serversTransport: 'patient' }) } };
+          services[service] = {
+            loadBalancer: { servers, ...(extra === 'timeout' && { serversTransport: 'patient' }) },
+          };
         }
       }
       const certificates = sites.map(({ certificate: files }) => ({ certFile: files.certificate, keyFile: files.key }));

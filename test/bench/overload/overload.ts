@@ -12,7 +12,17 @@ import { makeCertificate } from '../compare/certificates.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
 import { isReady } from '../compare/first-seconds.ts';
 import { startOrigin } from '../compare/origin.ts';
-import { atMost, exactly, type Figure, median, noisyReleaseCheck, noted, rangeOf, type Settings, shown } from '../figures.ts';
+import {
+  atMost,
+  exactly,
+  type Figure,
+  median,
+  noisyReleaseCheck,
+  noted,
+  rangeOf,
+  type Settings,
+  shown,
+} from '../figures.ts';
 import { easegressOne, easegressTwo, releasedOne } from '../peers/easegress.ts';
 import { nginx } from '../peers/nginx.ts';
 import { type Peer, plainTask, secondHost } from '../peers/peer.ts';

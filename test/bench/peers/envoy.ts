@@ -24,10 +24,10 @@ export const envoy: Peer = {
 
 /** Writes the static resources into `dir`, and returns the command that serves them. */
 export function envoyCommand(dir: string, resources: object): string[] {
-    const file = path.join(dir, 'envoy.json');
-    writeFileSync(file, JSON.stringify({ static_resources: resources }));
-    const flags = ['--concurrency', '1', '--log-level', 'error', '--disable-hot-restart'];
-    return [envoyBinary(), '-c', file, ...flags, '--file-flush-interval-msec', '500'];
+  const file = path.join(dir, 'envoy.json');
+  writeFileSync(file, JSON.stringify({ static_resources: resources }));
+  const flags = ['--concurrency', '1', '--log-level', 'error', '--disable-hot-restart'];
+  return [envoyBinary(), '-c', file, ...flags, '--file-flush-interval-msec', '500'];
 }
 
 function connectionFilter({ logFile, task }: PeerArgs): object {
