@@ -106,7 +106,7 @@ export class Connector implements ConnectionWaiter {
     const isUnproven = target.isUnproven(call.address);
     if (!isUnproven) call.countFailure(error);
     if (isUnanswered(error)) this.markSilent(now);
-    const continues = hasAttemptsLeft && this.switchEndpoint() && !this.prefersStandby();
+    const continues = hasAttemptsLeft && this.switchUnlessStandby();
     const triesOtherFamily = continues && call.target === target && this.changesFamily();
     if (isUnproven && !triesOtherFamily) call.countFailure(error);
     if (!continues) return call.fail(error);
@@ -144,11 +144,20 @@ export class Connector implements ConnectionWaiter {
       call.address = next;
       return true;
     }
+    return this.switchTarget();
+  }
+
+  /** Rules out all addresses of the current target, and moves the call to another target. False if there is none. */
+  private switchTarget(): boolean {
+    const { call } = this;
+    const { owner } = call;
+    this.refused ??= new Set();
+    for (const { endpoint } of call.target.pools) this.refused.add(endpoint);
     const other = owner.another(call.request, call.callbacks, this.refused);
     if (other === null) return false;
     call.moveTo(other);
     this.tried = 0;
-    call.address = other.next(0, now, owner.silent);
+    call.address = other.next(0, owner.now(), owner.silent);
     return true;
   }
 
@@ -161,7 +170,16 @@ export class Connector implements ConnectionWaiter {
     return ++this.failures < maxFailures && this.costlyFailures < maxCostlyFailures;
   }
 
-  /** An endpoint that is known to be down is only chosen if no other is left, and is not worth a try if a standby can serve. */
+  /** Like switchEndpoint(), but also false if the standby should serve, because all remaining endpoints are known to be down. */
+  private switchUnlessStandby(): boolean {
+    const { target } = this.call;
+    if (!this.switchEndpoint()) return false;
+    if (!this.prefersStandby()) return true;
+    // A target offers even its failing addresses before the pool's other targets get their turn.
+    return this.call.target === target && this.switchTarget() && !this.prefersStandby();
+  }
+
+  /** Whether the call has a standby, and its current endpoint is known to be down. */
   private prefersStandby(): boolean {
     const { callbacks, owner, target, address } = this.call;
     if (callbacks.hasStandby !== true) return false;

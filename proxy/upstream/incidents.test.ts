@@ -330,6 +330,14 @@ describe('a pool with a standby', () => {
     expect((await ask()).attempts).toBe(4);
   });
 
+  it('prefers a working server to the standby if all addresses of another server refuse', async () => {
+    await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer(''))));
+    const { servers } = upstreamContentOf({ servers: [{ host: 'down.test', port: await reservePort() }, { port: origin.port }] });
+    const { upstream, outcomes } = await start([], { servers, endpoints: null, hasStandby: true });
+    upstream.setResolved({ 'down.test': ['127.0.0.1', '127.0.0.2'] });
+    expect(await outcomes(6)).toEqual([200]);
+  });
+
   it('keeps a distant Pod whose client has given up', async () => {
     const { send, clock, outcomes, runUntil, upstream } = await start([200], { hasStandby: true });
     const first = send();
