@@ -7,6 +7,7 @@ import type { LookupFunction, Socket } from 'node:net';
 import { resultWithin } from '../clock.ts';
 import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { goneAfterMs, isNameGone, LookupError, recheckPauseMs, refreshMs } from '../../primitives/net/resolver.ts';
+import { AddressHistory } from './address-history.ts';
 import { type Resolved, resolveName } from './lookup.ts';
 import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
 
@@ -18,11 +19,6 @@ export const oldAnswerMs = 30_000;
 export const longWaitMs = 2000;
 /** How long a call waits for DNS if it has a recent answer, or if DNS was silent the last time. */
 const shortWaitMs = 250;
-/** A name has moved once DNS has given the same new answer for this long. */
-const settledMs = 20_000;
-/** A name rotates its answers if an address comes back within this time. It has only moved after so long an absence. */
-const rotationMs = 15 * 60_000;
-const maxFormerAddresses = 256;
 
 interface Entry {
   resolved: Resolved | null;
@@ -37,12 +33,7 @@ interface Entry {
   /** Since when the name counts as deleted. Null unless the last answer said so. */
   goneSince: number | null;
   asking: Promise<void> | null;
-  /** The addresses of earlier answers that `resolved` lacks, each with the time at which the name left it. */
-  readonly former: Map<string, number>;
-  /** When the name last lost an address. */
-  changedAt: number;
-  /** When the name last showed that it rotates its answers. */
-  rotatedAt: number;
+  readonly history: AddressHistory;
 }
 
 export class NameCache {
@@ -96,20 +87,18 @@ export class NameCache {
     const entry = this.entries.get(name);
     if (entry === undefined) return false;
     void this.refresh(name, entry, 0);
-    return entry.former.has(address);
+    return entry.history.hasLeft(address);
   }
 
   /** Like hasLeft(), but false while the name may only be rotating its answers, or has no address to move to. */
   hasMoved(name: string, address: string): boolean {
     const entry = this.entries.get(name);
     if (!this.hasLeft(name, address) || !entry?.resolved) return false;
-    const { resolvedAt, changedAt, rotatedAt, askedAt } = entry;
-    const absentMs = resolvedAt - (entry.former.get(address) ?? resolvedAt);
-    if (absentMs >= rotationMs) return true;
-    if (resolvedAt - rotatedAt < rotationMs) return false;
+    const { history, resolvedAt, askedAt } = entry;
     // Two or three random answers are often the same, so DNS is asked more often until the name has settled.
-    if (askedAt === resolvedAt && performance.now() - askedAt >= recheckPauseMs) void this.ask(name, entry);
-    return resolvedAt - changedAt >= settledMs;
+    const isSettling = askedAt === resolvedAt && !history.rotates(resolvedAt);
+    if (isSettling && performance.now() - askedAt >= recheckPauseMs) void this.ask(name, entry);
+    return history.hasMovedFrom(address, resolvedAt);
   }
 
   private entryOf(name: string): Entry {
@@ -123,9 +112,7 @@ export class NameCache {
       isUnreachable: false,
       goneSince: null,
       asking: null,
-      former: new Map<string, number>(),
-      changedAt: -Infinity,
-      rotatedAt: -Infinity,
+      history: new AddressHistory(),
     };
     entries.delete(name);
     entries.set(name, entry);
@@ -163,22 +150,8 @@ export class NameCache {
       entry.goneSince = isNameGone(error) ? (entry.goneSince ?? dueAt) : null;
       if (now - (entry.goneSince ?? now) >= goneAfterMs) entry.resolved = null;
     }
-    noteChanges(entry, previous ?? [], now);
+    entry.history.noteAnswer(previous ?? [], entry.resolved?.addresses.map(({ address }) => address) ?? [], now);
   }
-}
-
-function noteChanges(entry: Entry, previous: readonly string[], now: number): void {
-  const { former } = entry;
-  const current = new Set(entry.resolved?.addresses.map(({ address }) => address));
-  for (const address of current) {
-    if (now - (former.get(address) ?? -Infinity) < rotationMs) entry.rotatedAt = now;
-    former.delete(address);
-  }
-  for (const address of previous.filter((each) => !current.has(each))) {
-    former.set(address, now);
-    entry.changedAt = now;
-  }
-  evictOldest(former, maxFormerAddresses);
 }
 
 /** Shared by all calls of a thread. */
