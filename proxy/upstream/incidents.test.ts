@@ -332,7 +332,9 @@ describe('a pool with a standby', () => {
 
   it('prefers a working server to the standby if all addresses of another server refuse', async () => {
     await using origin = await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer(''))));
-    const { servers } = upstreamContentOf({ servers: [{ host: 'down.test', port: await reservePort() }, { port: origin.port }] });
+    const { servers } = upstreamContentOf({
+      servers: [{ host: 'down.test', port: await reservePort() }, { port: origin.port }],
+    });
     const { upstream, outcomes } = await start([], { servers, endpoints: null, hasStandby: true });
     upstream.setResolved({ 'down.test': ['127.0.0.1', '127.0.0.2'] });
     expect(await outcomes(6)).toEqual([200]);

@@ -130,7 +130,11 @@ it.each<[string, (second: number, query: number) => string, number | null]>([
   ['has a new address', () => 'b', 31],
   ['gains an address', () => 'b a', null],
   ['gains an address, and then loses the first', (second) => (second < 60 ? 'a b' : 'b'), 81],
-  ['gives two of its addresses, which a resolver keeps for a minute', (second) => ['a b', 'b c', 'c d', 'd a'][Math.floor(second / 60) % 4] ?? '', null],
+  [
+    'gives two of its addresses, which a resolver keeps for a minute',
+    (second) => ['a b', 'b c', 'c d', 'd a'][Math.floor(second / 60) % 4] ?? '',
+    null,
+  ],
   ['gives its addresses in turn', (_, query) => 'abc'.charAt(query % 3), null],
   ['changes its answer every 15 s', (second) => 'abcd'.charAt((second / 15) % 4), null],
   [
@@ -162,7 +166,9 @@ it.each([
 ])('ends no session after the first hour if a name gives %s', async (_, minutes, order) => {
   let [second, connectedTo, lastMove] = [0, 'a', 0];
   const address = (): string => order.charAt((second / 60 / minutes) % order.length);
-  const cache = new NameCache((fullName) => Promise.resolve({ addresses: [{ address: address(), family: 4 }], fullName }));
+  const cache = new NameCache((fullName) =>
+    Promise.resolve({ addresses: [{ address: address(), family: 4 }], fullName }),
+  );
   await cache.resolve('web');
   for (; second < 4 * 3600; second += 30) {
     if (cache.hasMoved('web', connectedTo)) [connectedTo, lastMove] = [address(), second];
@@ -178,7 +184,8 @@ it('follows a failover, and the failback half an hour later, within 40 s each', 
   for (const next of ['b', 'a']) {
     const former = address;
     address = next;
-    for (let second = 0; second < 40 && !cache.hasMoved('web', former); second++) await vi.advanceTimersByTimeAsync(1000);
+    for (let second = 0; second < 40 && !cache.hasMoved('web', former); second++)
+      await vi.advanceTimersByTimeAsync(1000);
     expect(cache.hasMoved('web', former)).toBe(true);
     await vi.advanceTimersByTimeAsync(30 * 60_000);
   }
