@@ -211,17 +211,16 @@ function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.Z
 }
 
 /** Leaves out the nested fields that were added in version 1.23 of the push protocol or later, to keep the CRD within its size. */
-function withoutLateNestedFields(node: Structural, schema: z.ZodType | undefined, since = 23): Structural {
+function withoutLateNestedFields(node: Structural, schema: z.ZodType | undefined): Structural {
   const shape = schema && shapeOf(schema);
-  // A released CRD already lists the fields that list items got in 1.23, so in lists only later fields are left out.
   if (shape?.type === 'list' && node['items'] !== undefined)
-    return { ...node, items: withoutLateNestedFields(node['items'] as Structural, shape.item, 24) };
+    return { ...node, items: withoutLateNestedFields(node['items'] as Structural, shape.item) };
   if (shape?.type !== 'object' || node['properties'] === undefined) return node;
   const listed = Object.entries(node['properties'] as Record<string, Structural>).flatMap(([name, inner]) => {
     const field = shape.fields[name];
-    return field !== undefined && metaOf(field).since >= since
+    return field !== undefined && metaOf(field).since >= 23
       ? []
-      : [[name, withoutLateNestedFields(inner, field, since)] as const];
+      : [[name, withoutLateNestedFields(inner, field)] as const];
   });
   return { ...node, properties: Object.fromEntries(listed) };
 }
