@@ -21,8 +21,9 @@ export interface AddressesOptions {
 const timeoutMs = 2_000;
 
 /**
- * Also puts a name into the name cache, so that the stream follows a move. The name of a Service is left out: its Pods say
- * goodbye when they leave, and thousands of sidecars would keep asking the cluster's DNS.
+ * Resolves the operator's name, and also puts the name into the name cache, so that the stream follows a move. The name of
+ * a Service is not followed: an operator Pod closes its streams when it terminates, and thousands of sidecars would
+ * otherwise keep asking the cluster's DNS.
  */
 export function resolveOperator(host: string): Promise<readonly string[]> {
   if (!/\.svc(?:\.|$)/.test(host)) void nameCache.tryResolve(host.toLowerCase());

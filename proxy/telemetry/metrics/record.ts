@@ -64,7 +64,7 @@ export interface RequestRecord {
   /** `listener`, `router`, `pipeline`, `upstream`, `internal`; `` without an error. */
   errorLayer: string;
   errorDetail: string;
-  /** It is also the last of `tags`. */
+  /** A cause of trouble that the status does not reveal. Its text is also the last of `tags`. */
   diagnosis?: Diagnosis | null | undefined;
 
   /**

@@ -189,7 +189,7 @@ class Lookup implements Requester, UpstreamCall {
     this.send(new Fetch(this, { stale, reason, flight, hasLease, inBackground: false }));
   }
 
-  /** An outage in which a fetch has really failed. A server that is only slow causes no failures in the statistics. */
+  /** Like isOutage(), but false if fetches were only overdue, so that a slow server is not counted as a failing one. */
   private isFailing(flight: PendingFetch, now: number): boolean {
     return this.cache.store.flights.hasFailed(flight) && this.isOutage(flight, now);
   }

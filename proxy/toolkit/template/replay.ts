@@ -4,7 +4,10 @@
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 
-/** Per kind of effect. The results are kept while a body arrives. A request has room for fewer log lines than this. */
+/**
+ * How many results of one kind of effect are remembered while a body arrives. Further effects happen again in each attempt.
+ * No log line is repeated for that reason, because the access log keeps fewer lines of a request.
+ */
 const maxResults = 256;
 
 let current: Replay | null = null;

@@ -4,7 +4,7 @@
 
 import type { CallOutcome } from '#proxy/protocols/exchange/outcome.ts';
 
-/** Bounds how many successes a recovered server needs before it counts as working. */
+/** A server that has been failing counts as working again after at most this many successes in a row. */
 const maxExcess = 5;
 /** How long a failure describes a server that gets no further calls. */
 const recentMs = 10_000;
@@ -56,13 +56,13 @@ export class PoolTrouble {
     return this.failing !== null && this.failing.size > 0;
   }
 
-  /** Forgets all other endpoints. */
+  /** Forgets the failures of servers that are not among `endpoints`. */
   retain(endpoints: ReadonlySet<string>): void {
     for (const endpoint of this.failing?.keys() ?? []) if (!endpoints.has(endpoint)) this.failing?.delete(endpoint);
   }
 
   private failed(call: number, endpoint: string, now: number): void {
-    // Common trouble does not reach all servers in the same instant.
+    // Common trouble reaches some servers later than others, so a server's success proves nothing once that server fails too.
     if (endpoint === this.goodEndpoint && call > this.goodCall) this.goodCall = 0;
     const server = this.failing?.get(endpoint) ?? {
       excess: 0,

@@ -105,7 +105,10 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     return status === 503 && this.deps.isStandby && headers.get('retry-after') !== undefined;
   }
 
-  /** When a node dies, each of its idle connections swallows one request before any connection attempt reveals the loss. */
+  /**
+   * Whether a GET or HEAD has timed out at a server that is now known to be down, so that the standby may get the retry.
+   * When a node dies, one request is lost on each idle connection before a connection attempt reveals the failure.
+   */
   private isLostRead(cause: ProxyError | null): boolean {
     const { owner, request } = this;
     if (cause?.code !== 'UpstreamTimeout' || !safeMethods.has(request.method) || !this.hasStandby) return false;
