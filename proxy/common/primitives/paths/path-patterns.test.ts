@@ -1,12 +1,12 @@
-import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { fc } from '#test/support/property.ts';
 import { compile } from '../text/regexp.ts';
 import { expressionOf, isPathPattern, prefixBeforeStar } from './path-patterns.ts';
 
 const segments = ['a', 'v1.2', '*', '*.css', '{id}', ':name', '<key>', '$batch'];
 
-it('suggests replacements that match the paths of a pattern, and no others', () => {
-  fc.assert(
+it('suggests replacements that match the paths of a pattern, and no others', async () => {
+  await fc.assert(
     fc.property(fc.shuffledSubarray(segments, { minLength: 1 }), (parts) => {
       const pattern = `/api/${parts.join('/')}`;
       const path = pattern.replaceAll(/\*|\{id\}|:name|<key>/g, '7');
@@ -15,6 +15,5 @@ it('suggests replacements that match the paths of a pattern, and no others', () 
       expect([path, `/other${path}`, `${path}/more`].map((one) => expression.test(one))).toEqual([true, false, false]);
       expect([null, path.slice(0, -1)]).toContain(prefixBeforeStar(pattern));
     }),
-    { seed: 1 },
   );
 });
