@@ -338,6 +338,21 @@ describe('an object that depends on others', () => {
     expect(ask({ object }, depsOf([grant])).warnings.join()).not.toContain('shared/tls');
   });
 
+  it.each([
+    (service: Spec) => ({
+      kind: 'OIDCAdaptor',
+      clientId: 'a',
+      clientSecret: 'b',
+      discovery: 'https://sso.test/',
+      redirectURI: '/callback',
+      service,
+    }),
+    (service: Spec) => ({ kind: 'Validator', jwt: { jwksUrl: 'https://sso.test/keys', service } }),
+  ])("is not denied for a provider's Service, which another namespace may grant (%#)", (filterWith) => {
+    const filter = filterWith({ name: 'keycloak', namespace: 'identity', port: 8080 });
+    expect(ask({ object: objectOf('Pipeline', { filters: [{ name: 'login', ...filter }] }) }).errors).toEqual([]);
+  });
+
   it('leaves no claim behind', () => {
     const deps = depsOf(stored);
     ask({ object: objectOf('ServiceMesh', { services: [{ name: 'orders' }] }) }, deps);
