@@ -5,7 +5,7 @@ spec:
   filters:
     - name: go
       kind: Proxy
-      pools: [{servers: [{url: https://a.test}]}]
+      pools: [{servers: [{url: https://a.test}], failureCodes: [403]}]
       mtls:
         certBase64: {valueFrom: {secretKeyRef: {name: client, key: tls.crt}}}
         keyBase64: {valueFrom: {secretKeyRef: {name: client, key: tls.key}}}

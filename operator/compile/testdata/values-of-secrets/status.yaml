@@ -18,12 +18,7 @@ Pipeline/default/seen-by-clients:
     - >-
       error InvalidField spec.filters[0].rules[0].body: `body` is a mapping; expected a string, or `{valueFrom: …}`
       with `configMapKeyRef: {name: …, key: …}` or `file: …`; it cannot come from a Secret, because others can see it
-Pipeline/default/sound:
-  conditions: Accepted, ResolvedRefs, Programmed
-  findings:
-    - >-
-      warning FilterMisplaced spec.filters[1]: Proxy shared replaces every good response of go; use one filter with
-      several `pools`, or lead only failures to it with `jumpIf`, and add `'': END` to that `jumpIf` in `flow`
+Pipeline/default/sound: Accepted, ResolvedRefs, Programmed
 Pipeline/default/without-key:
   conditions: Accepted False InvalidField, ResolvedRefs, Programmed False Refused
   findings:

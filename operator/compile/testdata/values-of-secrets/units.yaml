@@ -4,7 +4,7 @@ pipeline/default/sound:
     - {filter: go}
     - {filter: shared}
   filters:
-    - {name: go, kind: Proxy, upstreams: {'pools[0]': 'upstream/default/sound/go/pools[0]'}, pools: [{}]}
+    - {name: go, kind: Proxy, upstreams: {'pools[0]': 'upstream/default/sound/go/pools[0]'}, pools: [{failureCodes: [403]}]}
     - {name: shared, kind: Proxy, upstreams: {'pools[0]': 'upstream/default/sound/shared/pools[0]'}, pools: [{}]}
 upstream/default/sound/go/pools[0]:
   from: Pipeline/default/sound
