@@ -6,7 +6,7 @@
 
 import { once } from 'node:events';
 import { copyFileSync, existsSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { connect, createSecureServer } from 'node:http2';
+import { connect, createSecureServer, type ServerHttp2Stream } from 'node:http2';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Duplex } from 'node:stream';
@@ -41,7 +41,7 @@ else writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join('
 async function startRelay(): Promise<number> {
   const authority = await openAuthority(path.join(scratch.path, 'operator'));
   const { certificate: cert, key } = authority.issue([]);
-  const relay = createSecureServer({ cert, key }).once('stream', (proxyStream, headers) => {
+  const relay = createSecureServer({ cert, key }).once('stream', (proxyStream: ServerHttp2Stream, headers) => {
     const session = connect(`https://127.0.0.1:${fleet.operatorPort}`, { ca: authority.certificate });
     const operatorStream = session.on('error', reportUnlessEnded).request(headers);
     record('proxy', proxyStream).pipe(operatorStream);
