@@ -58,7 +58,9 @@ async function startRelay(): Promise<number> {
 function record(from: 'proxy' | 'operator', stream: Duplex): Duplex {
   const decoder = new MessageDecoder(anyMessage);
   return stream.on('error', reportUnlessEnded).on('data', (chunk: Buffer) => {
-    if (recorded('goodbye') === undefined) lines.push(...decoder.push(chunk).map((message) => ({ from, message })));
+    // The operator sends `fleet` by a timer, so a replay could not reproduce that message.
+    const messages = decoder.push(chunk).filter((message) => message['type'] !== 'fleet');
+    if (recorded('goodbye') === undefined) lines.push(...messages.map((message) => ({ from, message })));
   });
 }
 
