@@ -109,17 +109,15 @@ export class Treatment {
       const guards = stage !== 'passive' && isGuard(filter);
       const exposure = guards ? exposureOf(node, { flow, filters, serverFollows: stage === 'before' }) : null;
       const paths = guards && this.hasClientPath ? guardedPaths(filter) : undefined;
-      this.filters
-        .at(-1)
-        ?.push({
-          ...filter,
-          name: each,
-          isBearer: node !== each,
-          exposure,
-          paths,
-          pools,
-          directory: this.addDirectory(filter),
-        });
+      this.filters.at(-1)?.push({
+        ...filter,
+        name: each,
+        isBearer: node !== each,
+        exposure,
+        paths,
+        pools,
+        directory: this.addDirectory(filter),
+      });
       this.hasClientPath &&= keepsPath(filter);
     }
     this.needsIdentity ||= stage === 'before' && !open.has('');
