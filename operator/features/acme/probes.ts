@@ -56,7 +56,7 @@ export class Prober {
   private sendDue(): void {
     const { clock, ask, onReached } = this.deps;
     this.cancelTimer = clock.timer(1000, () => this.sendDue());
-    for (const [id, entry] of this.queue.entries().take(maxProbesPerSecond).toArray()) {
+    for (const [id, entry] of [...this.queue].slice(0, maxProbesPerSecond)) {
       if (entry.dueAt > clock.now()) return;
       entry.dueAt = clock.now() + probeIntervalMs;
       this.queue.delete(id);
