@@ -35,7 +35,7 @@ function sharedPipeline() {
   let present = { classes: [] as { className: string }[] };
   return {
     /** Returns whether the gateway has written. */
-    look(className: string, state: State, { isNeeded = true } = {}): boolean {
+    look: (className: string, state: State, { isNeeded = true } = {}): boolean => {
       const about = { kind: kinds.get('Pipeline'), className, present, now: 0 };
       const conditions = withoutRoute(conditionsOf(state), isNeeded ? [] : conditionsOfOthers(className, present));
       const body = conditionsBody(conditions, about) as typeof present | null;
