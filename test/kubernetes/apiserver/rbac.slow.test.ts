@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AccessRule } from '#operator/kubernetes/access.ts';
+import { classFilterKinds } from '#operator/resources/enabled-kinds.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { startApiServer, installCrds, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
@@ -117,9 +118,22 @@ function refusals(log: string): string[] {
   return [...new Set([...log.matchAll(refusal)].map(([, verb = '', resource = '']) => `${verb} ${resource}`))];
 }
 
+const classFilterPlurals = new Set(kinds.all.filter(({ kind }) => classFilterKinds.has(kind)).map(({ plural }) => plural));
+
+/** The chart lets the operator read the filters of a class in its own namespace, even if that namespace is not watched. */
+const classFilterRules = accessRules
+  .filter(({ scope, resources }) => scope === 'watched' && resources.every((each) => classFilterPlurals.has(each)))
+  .map((rule): AccessRule => ({ ...rule, scope: 'own' }));
+
+/** For runs without `classFilterRules`, which would hide the lack of the narrower rules for Secrets and Services. */
+async function otherRefusals(world: World): Promise<string[]> {
+  const lines = (await world.log()).split('\n');
+  return refusals(lines.filter((line) => !line.includes('may protect all Ingresses of a class')).join('\n'));
+}
+
 describe.each(['all namespaces', 'one namespace'] as const)('an operator of %s', (mode) => {
   it('is refused nothing with the permissions that the chart gives it', async () => {
-    await using world = await World.start(mode, accessRules);
+    await using world = await World.start(mode, [...accessRules, ...classFilterRules]);
     const { fleet, watched } = world;
     await fleet.startOperator(1);
     await fleet.startProxy(1);
@@ -166,8 +180,8 @@ describe('an operator without the permission to', () => {
         const [verb = '', resource = ''] = refused.split(' ');
         return rule.verbs.includes(verb) && rule.resources.includes(resource);
       };
-      await until(`it says that ${rule.why}`, async () => refusals(await world.log()).some(missed), 120);
-      expect(refusals(await world.log()).filter((refused) => !missed(refused))).toEqual([]);
+      await until(`it says that ${rule.why}`, async () => (await otherRefusals(world)).some(missed), 120);
+      expect((await otherRefusals(world)).filter((refused) => !missed(refused))).toEqual([]);
       if (proxy === null) return;
       await world.grant(accessRules);
       await proxy;
