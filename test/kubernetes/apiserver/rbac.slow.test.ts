@@ -118,7 +118,9 @@ function refusals(log: string): string[] {
   return [...new Set([...log.matchAll(refusal)].map(([, verb = '', resource = '']) => `${verb} ${resource}`))];
 }
 
-const classFilterPlurals = new Set(kinds.all.filter(({ kind }) => classFilterKinds.has(kind)).map(({ plural }) => plural));
+const classFilterPlurals = new Set(
+  kinds.all.filter(({ kind }) => classFilterKinds.has(kind)).map(({ plural }) => plural),
+);
 
 /** The chart lets the operator read the filters of a class in its own namespace, even if that namespace is not watched. */
 const classFilterRules = accessRules

@@ -106,7 +106,10 @@ it('follows the routes that begin and cease to need a refused Filter', async () 
   using world = new WriterWorld([broken, app], { [brokenKey]: { classes: [entryOfOther()] } });
   const showsError = async (): Promise<boolean> => {
     await world.settle(60_000);
-    return 'conditions' in world.statusOf(brokenKey);
+    const conditions = readConditions(world.statusOf(brokenKey));
+    // An API server may refuse a write that leaves the conditions out.
+    expect(conditions).not.toEqual([]);
+    return conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
   };
   expect(await showsError()).toBe(false);
   world.put(route);

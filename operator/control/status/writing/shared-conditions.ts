@@ -40,6 +40,19 @@ export function writesSharedConditions({ own, hasChanged, others, current, gener
   return !others.some((other) => rankOf(other, generation) >= rank && agree(current, other));
 }
 
+/**
+ * The conditions that a yielding gateway repeats when it writes its own entry. It cannot leave `conditions` out: the API
+ * server would remove the fields that this gateway wrote last, and then refuse the incomplete conditions.
+ */
+export function prevailingConditions<T extends Conditions>(
+  others: readonly T[],
+  current: Conditions,
+  generation: number,
+): T | undefined {
+  const ranked = others.toSorted((a, b) => rankOf(b, generation) - rankOf(a, generation));
+  return ranked.find((other) => rankOf(other, generation) >= ranks.refuses && agree(current, other)) ?? ranked[0];
+}
+
 function rankOf(conditions: Conditions, generation: number): number {
   const programmed = programmedOf(conditions);
   if (programmed?.observedGeneration !== generation) return ranks.outdated;

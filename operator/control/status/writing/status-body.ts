@@ -12,7 +12,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { type Condition, conditionTypes, shortened } from '../conditions.ts';
 import { kstatusTypes } from './kstatus.ts';
-import { agree, writesSharedConditions } from './shared-conditions.ts';
+import { agree, prevailingConditions, writesSharedConditions } from './shared-conditions.ts';
 import { mergedAncestors } from '../policy-ancestors.ts';
 
 /** A condition as sent to the API server. */
@@ -63,7 +63,8 @@ export function conditionsBody(
   const others = conditionsOfOthers(className, present);
   const current = readConditions(present);
   const decides = writesSharedConditions({ own: written, hasChanged: !same, others, current, generation });
-  const summary = others.length === 0 ? written : [...written, ...overruled(current, written)];
+  const shown = decides ? written : (prevailingConditions(others, current, generation) ?? written);
+  const summary = others.length === 0 ? shown : [...shown, ...overruled(current, shown)];
   const stored = mappingsIn(present['ancestors']);
   const ancestors = fields && mergedAncestors(mappingsIn(fields['ancestors']), stored, { generation, time });
   if (same && sameValue(ancestors ?? stored, stored) && (!summed || !decides || agree(current, summary))) return null;
@@ -71,7 +72,7 @@ export function conditionsBody(
     ...observed,
     ...(ancestors && { ancestors }),
     classes: [{ className, conditions: written }],
-    ...(summed && decides ? { conditions: summary } : {}),
+    ...(summed ? { conditions: summary } : {}),
   };
 }
 

@@ -258,6 +258,7 @@ describe('conditions of an object that several classes use', () => {
     expect(world.sent.at(-1)?.body.status).toEqual({
       observedGeneration: 1,
       classes: [expect.objectContaining({ className: 'easegress' })],
+      conditions: Array.from({ length: 3 }, () => expect.objectContaining({ status: 'True', message: 'theirs' })),
     });
   });
 
