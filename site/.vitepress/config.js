@@ -39,7 +39,7 @@ export default defineConfig({
         miniSearch: {
           searchOptions: {
             boostDocument: (id) => {
-              if (id.includes('/guides/')) return 1.5;
+              if (id.includes('/guides/') || id.endsWith('#write-a-filter')) return 1.5;
               return /\/(internals|test|operator|proxy)\/|CHANGELOG/.test(id) ? 0.5 : 1;
             },
           },
