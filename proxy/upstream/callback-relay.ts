@@ -58,6 +58,10 @@ export abstract class CallbackRelay implements UpstreamCallbacks {
     this.callbacks.settled?.(end);
   }
 
+  readDiscarded(head: ResponseHead, body: Body): boolean {
+    return this.callbacks.readDiscarded?.(head, body) === true;
+  }
+
   repeated(attempt: FailedAttempt): void {
     this.callbacks.repeated?.(attempt);
   }

@@ -6,7 +6,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 
 const maxDiscardedBytes = 64 * 1024;
-const unwanted = new ProxyError('UpstreamCancelled', 'the request is being retried');
+export const unwanted = new ProxyError('UpstreamCancelled', 'the request is being retried');
 
 /** Closes the connection if the request has a body, whose rest may be in transit and is needed again. */
 export function discardAnswer(call: UpstreamCall, request: UpstreamRequest, body: Body | null): void {

@@ -83,6 +83,8 @@ export interface UpstreamCallbacks {
   settled?(end: CallEnd): void;
   /** Another attempt follows a failed one. Later calls to inform(), head() and error() refer to it. */
   repeated?(attempt: FailedAttempt): void;
+  /** Offers a response that a Retry policy discards. A caller that returns true reads the body, until the next attempt. */
+  readDiscarded?(head: ResponseHead, body: Body): boolean;
   /** Called instead of head(), as the last callback. A failure after head() is reported through the body. */
   error(cause: ProxyError): void;
 }

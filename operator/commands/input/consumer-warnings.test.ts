@@ -24,7 +24,7 @@ async function pathsOf(wanted: string, objects: Mapping[]): Promise<string[]> {
   const { out } = await runCommand(validate, ['-f', '-', '-o', 'json'], manifest(...objects));
   const { findings } = JSON.parse(out) as { findings: Diagnostic[] };
   expect(findings.filter(({ severity }) => severity === 'error')).toEqual([]);
-  return findings.flatMap(({ code, path }) => (code === wanted ? path : []));
+  return findings.flatMap(({ code, path, severity }) => (code !== wanted ? [] : severity === 'info' ? `note ${path}` : path));
 }
 
 describe('a missing price', () => {
@@ -37,11 +37,11 @@ describe('a missing price', () => {
     ['a fallback', [{ ...model('gpt-5-mini', 'hosted'), fallback: own.targets }], {}, ['spec.models[0].fallback[0]']],
     ['a pattern at a provider without list prices', [model('a*', 'unlisted')], { models: ['ab*'] }, [first]],
     ['an allowed name under a pattern', [model('gpt-*', 'hosted')], { models: ['gpt-99'] }, [first]],
-    ['a pattern at a provider with list prices', [model('gpt-*', 'hosted')], {}, []],
+    ['a pattern at a provider with list prices', [model('gpt-*', 'hosted')], {}, [`note ${first}`]],
     ['a price of zero', [model('chat', 'own', { price })], {}, []],
     ['a budget of tokens', [own], { budget: { tokensPerDay: 5 } }, []],
     ['a model that is not allowed', [own], { models: ['gpt-*'] }, []],
-    ['a pattern behind a longer one', [model('*', 'own'), model('gpt-*', 'hosted')], { models: ['gpt-5*'] }, []],
+    ['a pattern behind a longer one', [model('*', 'own'), model('gpt-*', 'hosted')], { models: ['gpt-5*'] }, ['note spec.models[1].targets[0]']],
   ])('is judged for %s', async (_, models, fields, expected) => {
     const listed = controller({ models, consumers: [{ name: 'shop', budget, ...fields }] });
     const selected = [controller({ models, consumerSelector: {} }), consumer('shop', { budget, ...fields })];
@@ -58,7 +58,7 @@ describe('a missing price', () => {
 
   it.each([
     ['own', ['spec.filters[0].providerName']],
-    ['hosted', []],
+    ['hosted', ['note spec.filters[0].providerName']],
   ])('is judged for `providerName: %s`', async (providerName, expected) => {
     const objects = [
       controller({ consumers: [{ name: 'shop', budget }] }),

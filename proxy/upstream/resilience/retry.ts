@@ -14,7 +14,7 @@ import { grpcCode, httpStatusOf, outcomeOf } from '#proxy/protocols/exchange/out
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { isGrpcCancellation, idempotent, reachedNoServer, safeMethods } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
-import { discardAnswer } from '../discard.ts';
+import { discardAnswer, unwanted } from '../discard.ts';
 import type { SilentEndpoints } from '../health/silent.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '../upstream.ts';
@@ -58,6 +58,8 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
   private attempts = 0;
   private failed: Set<string> | null = null;
   private cancelWait: (() => void) | null = null;
+  /** The failed attempt whose response the caller reads during the back-off. */
+  private stillRead: UpstreamCall | null = null;
 
   constructor(deps: RetryDeps, policy: RetryPolicy, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
     super(callbacks);
@@ -91,7 +93,8 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
       return;
     }
     this.repeat(httpStatusOf(head), null);
-    discardAnswer(call, this.request, body);
+    if (body !== null && this.readDiscarded(head, body)) this.stillRead = call;
+    else discardAnswer(call, this.request, body);
   }
 
   error(cause: ProxyError): void {
@@ -150,6 +153,8 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     this.callbacks.repeated?.({ endpoint, status, error: cause, wait, isLostRead: this.isLostRead(cause) });
     this.cancelWait = this.owner.clock.timer(wait, () => {
       this.cancelWait = null;
+      this.stillRead?.cancel(unwanted);
+      this.stillRead = null;
       this.attempt();
     });
   }

@@ -39,6 +39,8 @@ const never = new Promise(() => {});
 const attempts: Record<string, [string, object, Script[], number, number]> = {
   'broken-tool-call': ['messages', {}, [brokenCall, brokenCall], 84, 42.42],
   'error-with-usage': ['chat/completions', {}, [json({ error: {}, usage }, 500), json(completion())], 84, 42.42],
+  'retry-with-usage': ['chat/completions', { model: 'again' }, [json({ error: {}, usage }, 500), json(completion())], 84, 84],
+  'retry-of-endless-error': ['chat/completions', { model: 'again' }, [(response) => void response.writeHead(500).write('{'), json(completion())], 42, 42],
   refusal: ['chat/completions', {}, [refusal, json(completion())], 42, 0.42],
   'json-for-a-stream': ['chat/completions', stream, [json(completion()), refusal], 42, 42],
   'failed-response': ['responses', stream, [events(failedResponse), refusal], 42, 42],
@@ -68,9 +70,10 @@ const objects = (teams = [...Object.keys(attempts), 'unsent', 'sent', 'mixed']) 
         ...['first', 'second'].map((name) => ({ name, providerType: 'openai', baseURL: provider.url })),
         { name: 'claude', providerType: 'anthropic', baseURL: provider.url },
         { name: 'retried', providerType: 'openai', baseURL: provider.url, retryPolicy: 'slow' },
+        { name: 'again', providerType: 'openai', baseURL: provider.url, retryPolicy: 'fast' },
         { name: 'down', providerType: 'openai', baseURL: `http://127.0.0.1:${closedPort}`, retryPolicy: 'slow' },
       ],
-      resilience: [{ name: 'slow', kind: 'Retry', waitDuration: '1m', retryNonIdempotent: true }],
+      resilience: [{ name: 'slow', kind: 'Retry', waitDuration: '1m', retryNonIdempotent: true }, { name: 'fast', kind: 'Retry', waitDuration: '50ms', retryNonIdempotent: true }],
       models: [
         { name: 'chat', targets: [dear], fallback: [cheap] },
         { name: 'unpriced', targets: [unpriced], fallback: [cheap] },
@@ -79,7 +82,7 @@ const objects = (teams = [...Object.keys(attempts), 'unsent', 'sent', 'mixed']) 
           targets: [dear],
           fallback: [unpriced, { ...dear, price: { ...free.price, cacheRead: 1 } }, free, cheap],
         },
-        ...['claude', 'retried', 'down'].map((name) => ({ name, targets: [target(name, name, 1)], fallback: [cheap] })),
+        ...['claude', 'retried', 'again', 'down'].map((name) => ({ name, targets: [target(name, name, 1)], fallback: [cheap] })),
       ],
       consumerSelector: {},
       consumers: [
@@ -130,6 +133,7 @@ it('counts the reported usage of each attempt at its own price, and nothing for 
   }
   for (const [name, [, , , ...billed]] of Object.entries(attempts))
     await soon(async () => [name, await totalsOf(name)]).toEqual([name, billed]);
+  await soon(metrics).toContain('event="retry"');
   const series = /(?<=easegress_ai_)(?:requests|cost_usd)_total.*"error-with-usage".*/g;
   await soon(async () => (await metrics()).match(series)?.toSorted()).toEqual(
     [/^cost.*"first".* 42$/, /^cost.*"second".* 0.42$/, /^requests.*"second".* 1$/].map((line) =>
@@ -145,8 +149,10 @@ it('charges a client that leaves only while a provider has its request', async (
     (response) => response.destroy(),
     () => {},
   );
+  const retrying = async () => (await metrics()).match(/event="retry"/g)?.length ?? 0;
+  const before = await retrying();
   const calls = [call('unsent', 'down'), call('unsent', 'retried')];
-  await soon(async () => (await metrics()).match(/event="retry"/g)?.length).toBe(2);
+  await soon(retrying).toBe(before + 2);
   calls.push(call('sent', 'retried'));
   await soon(() => provider.requests.length).toBe(2);
   client.abort();

@@ -35,8 +35,9 @@ export function unpricedTargets(read: Reader, controller: Controller, object: Pl
         const names = price === undefined ? requested.get(model.name) : undefined;
         const fault = names && priceFault(spec, provider, renamed === undefined ? names : [renamed]);
         if (fault === undefined) return [];
-        const message = `${fault}, so consumers with a budget in dollars skip this target, and get another target or 403; set \`price.input\` and \`price.output\` in dollars per million tokens, to 0 only if calls are free`;
-        return diagnostic('ModelNotPriced', object, `spec.models[${index}].${field}[${at}]`, message);
+        const message = `${fault.text} consumers with a budget in dollars skip this target, and get another target or 403; set \`price.input\` and \`price.output\` in dollars per million tokens, to 0 only if calls are free`;
+        const path = `spec.models[${index}].${field}[${at}]`;
+ return { ...diagnostic('ModelNotPriced', object, path, message), severity: fault.severity };
       }),
     ),
   );
@@ -46,8 +47,8 @@ export function unpricedTargets(read: Reader, controller: Controller, object: Pl
 export function unpricedDefault(read: Reader, controller: Controller, provider: string, place: Place): Diagnostic[] {
   const fault = priceFault(controller.spec, provider, requestsByModel(read, controller).get('*') ?? []);
   if (fault === undefined) return [];
-  const message = `${fault}, so consumers with a budget in dollars get 403; list the models in \`models\` of the controller, each target with a \`price\`, and remove \`providerName\``;
-  return [diagnostic('ModelNotPriced', place.object, `${place.path}.providerName`, message)];
+  const message = `${fault.text} consumers with a budget in dollars get 403; list the models in \`models\` of the controller, each target with a \`price\`, and remove \`providerName\``;
+  return [{ ...diagnostic('ModelNotPriced', place.object, `${place.path}.providerName`, message), severity: fault.severity }];
 }
 
 /** The names and patterns of the models that consumers with a budget in dollars may use. Key: the controller's object key. */
@@ -69,7 +70,7 @@ const allowedModelsCell: CellKind<readonly string[]> = {
   },
 };
 
-/** The names and patterns that those consumers can request, by the entry of `models` that serves them, or else by `*`. */
+/** The names and patterns that a budget in dollars can reach, by the entry of `models` that serves them, or else `*`. */
 function requestsByModel(read: Reader, controller: Controller): Map<string, string[]> {
   const allowed = read.get(allowedModelsCell, keyOf(controller));
   const listed = controller.spec.models.map(({ name }) => name).toSorted((a, b) => b.length - a.length);
@@ -79,12 +80,15 @@ function requestsByModel(read: Reader, controller: Controller): Map<string, stri
   );
 }
 
-/** Names the first model without a list price. A pattern only counts if the list lacks its provider altogether. */
+/**
+ * Starts the message about the first model without a list price. A pattern at a provider with list prices is only a
+ * note, because every model that clients really request may have a price.
+ */
 function priceFault(
   { providers }: ControllerSpec,
   providerName: string,
   models: readonly string[],
-): string | undefined {
+): { text: string; severity: Diagnostic['severity'] } | undefined {
   const provider = providers.find(({ name }) => name === providerName);
   const seller = provider && priceListSelector(provider);
   const unpriced = models.find((model) => {
@@ -92,5 +96,9 @@ function priceFault(
     if (model.endsWith('*')) return findProvider(seller) === undefined;
     return calcPrice({}, model, { ...seller, timestamp })?.model_price['input_mtok'] === undefined;
   });
-  return unpriced && `the price of model ${JSON.stringify(unpriced)} at provider "${providerName}" is unknown`;
+  const named = (model: string): string => `${JSON.stringify(model)} at provider "${providerName}"`;
+  if (unpriced !== undefined) return { text: `the price of model ${named(unpriced)} is unknown, so`, severity: 'warning' };
+  const pattern = models.find((model) => model.endsWith('*'));
+  if (pattern === undefined) return undefined;
+  return { text: `${named(pattern)} may match models that the price list lacks, for which`, severity: 'info' };
 }

@@ -68,10 +68,14 @@ const edgeBytes = 4096;
 const maxOpeningMs = 30_000;
 /** After an error in a stream, the usage may follow in a further event. A stream that stays open gets this long for it. */
 const lateUsageMs = 250;
+/** A discarded error response is only searched for usage up to this size. */
+const maxDiscardedBytes = 64 * 1024;
 
 export class Attempt implements UpstreamCallbacks, BodySink {
   readonly plan: AttemptPlan;
   readonly tokens = new Tokens();
+  /** The usage in each error response that a Retry policy has discarded. */
+  readonly discardedTokens: Tokens[] = [];
   readonly headers = new HeaderList();
   /** 0 until the provider answers. */
   status = 0;
@@ -154,6 +158,28 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     this.isSent = false;
     this.recordUpstream(status, error, { endpoint, spanId: '' });
     this.startedAt = performance.now() + wait;
+  }
+
+  readDiscarded({ status, headers }: ResponseHead, body: Body): boolean {
+    const response = { status, reason: '', headers, body };
+    if (headers.has('content-encoding')) decompressResponse(response);
+    const chunks: Buffer[] = [];
+    let size = 0;
+    response.body.start({
+      chunk(data) {
+        size += data.length;
+        if (size > maxDiscardedBytes) response.body.cancel(null);
+        else chunks.push(data);
+      },
+      end: () => {
+        const tokens = new Tokens();
+        tokens.readFromBody(Buffer.concat(chunks), this.plan.api.format, true);
+        this.discardedTokens.push(tokens);
+      },
+      // The attempt has already failed, and a response that breaks off reports no usage.
+      error() {},
+    });
+    return true;
   }
 
   head(head: ResponseHead, body: Body | null): void {

@@ -326,10 +326,11 @@ export class ModelCall implements AttemptListener {
   private charge(end: AttemptEnd, error: string): void {
     const { attempt } = this;
     if (attempt === null || this.isFinished || !this.usesTokens) return;
-    const tokens = attempt.billedTokens(end);
-    if (tokens === null || tokens.input + tokens.output === 0) return;
     const { target } = attempt.plan;
-    this.charges.push({ target, tokens, cost: this.gateway.costOf(target, this.requestedModel, tokens), error });
+    for (const tokens of [...attempt.discardedTokens, attempt.billedTokens(end)]) {
+      if (tokens === null || tokens.input + tokens.output === 0) continue;
+      this.charges.push({ target, tokens, cost: this.gateway.costOf(target, this.requestedModel, tokens), error });
+    }
   }
 
   /** Settles the budget and records the usage. `error` is a code, or `` for success. */
