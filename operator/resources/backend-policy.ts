@@ -9,7 +9,7 @@ import { checkPool, type Pool, poolSchema, standbyServiceSchema } from '#proxy/f
 import type { ResourceKind } from './kind.ts';
 import { circuitBreakerSchema, retrySchema, timeLimiterSchema } from './pipeline/resilience.ts';
 import { type PolicyTarget, targetSchemaOf } from './policy-target.ts';
-import { invalidField, isError, type Reading, splitPath, type Finding } from './validation/finding.ts';
+import { invalidField, isError, type Reading, splitPath } from './validation/finding.ts';
 import { readFields } from './validation/read-fields.ts';
 
 const pool = poolSchema.shape;
@@ -139,13 +139,7 @@ function readBackendPolicy(spec: Mapping): Reading<BackendPolicySpec> {
   const { value, cleaned, findings: ofFields } = readFields(backendPolicySchema, spec, { at: ['spec'] });
   const { targetRefs, unset: _unset, ...settings } = mappingOf(cleaned);
   const faults = value === null ? [] : checkPool(poolWith(value), 'spec');
-  // A less specific policy may select the algorithm that hashes this header.
-  const mayBeMet = ({ code, path }: Finding): boolean =>
-    code === 'FieldWithoutEffect' && path.at(-1) === 'headerHashKey' && value?.loadBalance?.policy === undefined;
-  const findings = [
-    ...ofFields.filter((one) => !mayBeMet(one)),
-    ...faults.map(([path, message]) => invalidField(splitPath(path), message)),
-  ];
+  const findings = [...ofFields, ...faults.map(([path, message]) => invalidField(splitPath(path), message))];
   const targets = policyTargetsOf({ targetRefs });
   const general = targets.find(({ kind }) => kind === 'IngressClass' || kind === 'Gateway');
   if (general !== undefined && value?.standby !== undefined) {

@@ -24,7 +24,9 @@ async function pathsOf(wanted: string, objects: Mapping[]): Promise<string[]> {
   const { out } = await runCommand(validate, ['-f', '-', '-o', 'json'], manifest(...objects));
   const { findings } = JSON.parse(out) as { findings: Diagnostic[] };
   expect(findings.filter(({ severity }) => severity === 'error')).toEqual([]);
-  return findings.flatMap(({ code, path, severity }) => (code !== wanted ? [] : severity === 'info' ? `note ${path}` : path));
+  return findings.flatMap(({ code, path, severity }) =>
+    code !== wanted ? [] : severity === 'info' ? `note ${path}` : path,
+  );
 }
 
 describe('a missing price', () => {
@@ -41,7 +43,12 @@ describe('a missing price', () => {
     ['a price of zero', [model('chat', 'own', { price })], {}, []],
     ['a budget of tokens', [own], { budget: { tokensPerDay: 5 } }, []],
     ['a model that is not allowed', [own], { models: ['gpt-*'] }, []],
-    ['a pattern behind a longer one', [model('*', 'own'), model('gpt-*', 'hosted')], { models: ['gpt-5*'] }, ['note spec.models[1].targets[0]']],
+    [
+      'a pattern behind a longer one',
+      [model('*', 'own'), model('gpt-*', 'hosted')],
+      { models: ['gpt-5*'] },
+      ['note spec.models[1].targets[0]'],
+    ],
   ])('is judged for %s', async (_, models, fields, expected) => {
     const listed = controller({ models, consumers: [{ name: 'shop', budget, ...fields }] });
     const selected = [controller({ models, consumerSelector: {} }), consumer('shop', { budget, ...fields })];

@@ -357,6 +357,25 @@ describe('time limits', () => {
   });
 });
 
+describe('a hash key', () => {
+  const byHeader = { loadBalance: { headerHashKey: 'X-User' } };
+  const hashing = policy('hashing', app, { loadBalance: { policy: 'consistentHash' } });
+
+  it.each([
+    ['a pool', [proxying(byHeader)]],
+    ['an annotation', [web({ 'easegress.ingress.kubernetes.io/proxy-header-hash-key': 'X-User' })]],
+    ['a BackendPolicy', [web(), policy('key', app, byHeader)]],
+    ['a list', [edgeRoute('r'), policy('key', route, { loadBalance: { hashKey: [{ source: 'uri' }] } })]],
+  ])('in %s gets a warning unless some policy hashes', (_, objects) => {
+    expect(findingsOf(compiled(objects))).toEqual([expect.stringContaining('FieldWithoutEffect')]);
+    expect(findingsOf(compiled([...objects, hashing]))).toEqual([]);
+  });
+
+  it('of a Gateway need not be used by every route', () => {
+    expect(findingsOf(compiled([edgeRoute('r'), policy('key', edge, byHeader)]))).toEqual([]);
+  });
+});
+
 describe('a health check', () => {
   const check = (target: Fields, healthCheck: Fields) => policy('check', target, { healthCheck });
 

@@ -3,7 +3,7 @@
 
 import type { Placement } from '#proxy/common/contract/placement.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import { type KnownFilter, successPath } from './flow-walk.ts';
+import { type Filters, type KnownFilter, successPath } from './flow-walk.ts';
 import type { FlowContent } from './flow.ts';
 
 /** A filter that a client's request passes if every node succeeds. */
@@ -30,12 +30,8 @@ export function placementOf(filter: KnownFilter | undefined): Placement {
     : getOrInsert(placements, filter.spec, () => filter.schema.placement?.(filter.spec) ?? {});
 }
 
-/** `object` names the object of the flow, for warnings that another object gets. */
-export function placedFilters(
-  flow: FlowContent,
-  filters: ReadonlyMap<string, KnownFilter>,
-  object?: string,
-): PlacedFilter[] {
+/** Lists the filters that an accepted request passes. For a route's warnings, `object` is the title of the flow's owner. */
+export function placedFilters(flow: FlowContent, filters: Filters, object?: string): PlacedFilter[] {
   let hasBranched = false;
   return Array.from(successPath(flow)).flatMap(({ filter: name, namespace, jumpIf }) => {
     hasBranched ||= Object.entries(jumpIf).some(([result, target]) => result !== '' && target !== 'END');

@@ -48,8 +48,8 @@ export interface Visit {
   readonly serverFollows: boolean;
 }
 
-type Filters = ReadonlyMap<string, KnownFilter>;
-type Node = FlowContent[number];
+export type Filters = ReadonlyMap<string, KnownFilter>;
+export type Node = FlowContent[number];
 
 /** The filter nodes that requests can reach. `flow` must be valid, so that all jumps go forward. */
 export function walkFlow(flow: FlowContent, filters: Filters, start: number, serverFollows = false): Visit[] {

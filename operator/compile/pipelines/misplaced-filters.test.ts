@@ -10,6 +10,8 @@ const catalogue: Record<string, object> = {
   other: { kind: 'Proxy', pools: [{ servers }] },
   check: { kind: 'Proxy', pools: [{ servers, failureCodes: [403] }] },
   hook: { kind: 'Proxy', pools: [{ servers: [{ url: 'http://a.test/hook' }] }] },
+  api: { kind: 'Proxy', pools: [{ servers: [{ url: 'http://a.test/v2' }] }] },
+  build: { kind: 'RequestBuilder', sourceNamespace: 'DEFAULT' },
   sorry: { kind: 'Fallback', mockCode: 200 },
   thanks: { kind: 'Mock', rules: [{ code: 202 }] },
   deny: { kind: 'Mock', rules: [{ match: { path: '/admin' }, code: 403 }] },
@@ -64,7 +66,6 @@ describe('the filters of one pipeline', () => {
     ['limit token proxy', 'finds no claims'],
     ['user token proxy', 'finds no claims'],
     [`{ filter: join }, ${step}`, 'before any node has filled it'],
-    ['{ filter: proxy, namespace: a }, { filter: join }', 'no request to send'],
   ])('get a warning in %s', (text, says) => {
     expect(warnings(named('Pipeline', 'a', pipeline(text)))).toEqual(misplaced('Pipeline', says));
   });
@@ -98,7 +99,7 @@ describe('the filters of one pipeline', () => {
   it('get a warning if a step adds a slash to the URL of a webhook', () => {
     const call = (name: string) =>
       warnings(named('Pipeline', 'a', pipeline(`{ filter: ${name}, namespace: a, request: { path: / } }`)));
-    expect([call('hook'), call('proxy')]).toEqual([[expect.stringContaining('adds a slash')], []]);
+    expect([call('hook'), call('api')]).toEqual([[expect.stringContaining('adds a slash')], []]);
   });
 });
 
@@ -171,6 +172,13 @@ describe('the pipelines of one route', () => {
     expect(server('token', 'cors limit proxy', ['PUT'])).toEqual([]);
     expect(server('cors', 'limit proxy')).toEqual(misplaced('HTTPServer', 'verifies a token'));
     expect(server('{ filter: token }, { filter: END }', 'proxy')).toEqual(misplaced('HTTPServer', 'stop at END'));
+  });
+
+  it('must fill the namespace of a call', () => {
+    const main = '{ filter: proxy, namespace: a }, { filter: join }';
+    expect(server('request', main)).toEqual(misplaced('HTTPServer', 'no request to send'));
+    expect(server('{ filter: build, namespace: a }', main)).toEqual([]);
+    expect(server('request', `{ filter: build, namespace: a }, ${main}`)).toEqual([]);
   });
 
   it('must get the MQTT packets on which their filters act', () => {

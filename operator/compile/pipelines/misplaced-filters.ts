@@ -7,11 +7,17 @@ import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import type { Place } from '../engine/inputs.ts';
 import { placedFilters, placementOf, wrongOrders } from './filter-order.ts';
-import { isGuard, type KnownFilter, mayRespond, successPath, type WrittenPipeline } from './flow-walk.ts';
+import {
+  type Filters,
+  isGuard,
+  type KnownFilter,
+  mayRespond,
+  type Node,
+  successPath,
+  type WrittenPipeline,
+} from './flow-walk.ts';
 import { type FlowContent, nameOf } from './flow.ts';
 
-type Filters = ReadonlyMap<string, KnownFilter>;
-type Node = FlowContent[number];
 type Warning = readonly [filter: string, message: string];
 
 /** The time is quadratic in the number of nodes, including those in branches, so a larger flow is not checked. */
@@ -88,7 +94,7 @@ function* afterCall(call: Node | null, rest: FlowContent, filters: Filters, all:
   }
 }
 
-/** A call whose failures are chosen or handled may only ask for permission, so that its response is meant to be dropped. */
+/** A call with `jumpIf` or `failureCodes` may be a permission check, whose response is meant to be dropped. */
 function mayCheckAccess({ filter, jumpIf }: Node, filters: Filters): boolean {
   return Object.keys(jumpIf).length > 0 || poolsOf(filters.get(filter)).some(({ failureCodes }) => isOn(failureCodes));
 }
@@ -118,11 +124,6 @@ function* withoutInput({ flow, filters, stage }: WrittenPipeline): Generator<War
     // A pipeline that never responds may follow another that does, so only its routes can be judged.
     if (remedy !== null && (stage === 'before' || later.some(responds)))
       yield [node.filter, `${title} runs before there is a response, so requests get 503; ${remedy}`];
-    if (isCall(node, filters) && node.namespace !== 'DEFAULT' && flow.includes(node) && !isIn(earlier, node.namespace))
-      yield [
-        node.filter,
-        `${title} has no request to send, unless an earlier pipeline fills the namespace ${node.namespace}; give its node a \`request\``,
-      ];
     if (later.some((other) => other.filter === node.filter)) continue;
     for (const [, wanted] of filter.schema.namespacesRead?.(filter.spec) ?? []) {
       if (wanted === 'DEFAULT' || isIn([...earlier, node], wanted) || !isIn(later, wanted)) continue;
@@ -134,7 +135,7 @@ function* withoutInput({ flow, filters, stage }: WrittenPipeline): Generator<War
   }
 }
 
-/** Null unless the node needs a response that none of the `earlier` nodes can have left. */
+/** Returns the remedy if the node needs a response that none of the `earlier` nodes can have left, or else null. */
 export function responseRemedy(node: Node, earlier: FlowContent, filters: Filters): string | null {
   const { needsResponse } = placementOf(filters.get(node.filter));
   if (!needsResponse || Object.hasOwn(node.jumpIf, 'responseNotFound')) return null;
@@ -149,12 +150,23 @@ export function responseRemedy(node: Node, earlier: FlowContent, filters: Filter
   return earlier.some(mayLeaveResponse) ? null : needsResponse;
 }
 
-/** The URL of a webhook is often pasted whole as the server, which leaves only `/` for the path of the step. */
+/** The namespaces whose request a call sends, although no earlier node of this flow can have put one there. */
+export function unfilledNamespaces(flow: FlowContent, filters: Filters): string[] {
+  return [...Map.groupBy<string, Node>(allNodes(flow), ({ namespace }) => namespace)].flatMap(([namespace, [first]]) =>
+    namespace !== 'DEFAULT' && first !== undefined && isCall(first, filters) && flow.includes(first) ? namespace : [],
+  );
+}
+
+/**
+ * The URL of a webhook is often pasted whole as the server, which leaves only `/` for the path of the step. Other URLs
+ * get no warning, because a step may well call the root of an API, such as `/v2/`.
+ */
 function* addedSlashes(nodes: FlowContent, filters: Filters): Generator<Warning> {
   for (const [name, own] of Map.groupBy(nodes, ({ filter }) => filter)) {
     if (!own.every(({ request }) => request?.path === '/')) continue;
     const servers = poolsOf(filters.get(name)).flatMap((pool) => mappingsIn(pool['servers']));
-    if (servers.some(({ url }) => /[^/]$/.test(URL.parse(textOf(url))?.pathname ?? '')))
+    const webhooks = servers.map(({ url }) => textOf(url)).filter((url) => /hook/i.test(url));
+    if (webhooks.some((url) => /[^/]$/.test(URL.parse(url)?.pathname ?? '')))
       yield [
         name,
         "a step with `path: /` adds a slash to the path in the server's URL; move that path from the URL to the step",

@@ -15,6 +15,7 @@ import { mayOverlap, type PathText, plainText, regexpText, textsOf } from './pat
 import { globalFilterCell, pipelineCell } from '../pipelines/pipelines.ts';
 import { type GroupUse, groupsUsedBy } from '../pipelines/used-groups.ts';
 import { placementOf } from '../pipelines/filter-order.ts';
+import { unfilledNamespaces } from '../pipelines/misplaced-filters.ts';
 import { orderWarnings } from './order-warnings.ts';
 
 interface Selector {
@@ -58,10 +59,12 @@ function traitsOf(content: PipelineContent): Traits {
   return {
     responds: visits.some(({ filter, isStep }) => !isStep && mayRespond(filter)),
     keepsPath: visits.every(({ filter }) => keepsPath(filter)),
-    dependsOnRoute: visits.some(({ filter }) => {
-      const { preflights, readsClaims } = placementOf(filter);
-      return preflights === 'answers' || readsClaims === true || filter?.schema.forPackets === true;
-    }),
+    dependsOnRoute:
+      unfilledNamespaces(content.flow, filters).length > 0 ||
+      visits.some(({ filter }) => {
+        const { preflights, readsClaims } = placementOf(filter);
+        return preflights === 'answers' || readsClaims === true || filter?.schema.forPackets === true;
+      }),
     groups: groupsUsedBy(content),
     limits,
   };

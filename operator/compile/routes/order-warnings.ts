@@ -2,6 +2,7 @@
 // belongs to the route, because the same Pipeline or Filter may suit other routes.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { allNodes } from '#proxy/common/contract/units/flow.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -10,7 +11,7 @@ import type { Place } from '../engine/inputs.ts';
 import { filterCell } from '../pipelines/attached.ts';
 import { type PlacedFilter, placedFilters, wrongOrders } from '../pipelines/filter-order.ts';
 import { knownFilters, mayRespond, successPath } from '../pipelines/flow-walk.ts';
-import { responseRemedy } from '../pipelines/misplaced-filters.ts';
+import { responseRemedy, unfilledNamespaces } from '../pipelines/misplaced-filters.ts';
 import { globalFilterCell, globalFilterStateCell, pipelineCell } from '../pipelines/pipelines.ts';
 
 export interface RouteChain {
@@ -20,7 +21,7 @@ export interface RouteChain {
   readonly backend?: string | undefined;
   /** The route does not match OPTIONS, so preflights skip all filters but those for CORS. */
   readonly skipsPreflights?: boolean;
-  /** No object outside the chain can add filters to the route. */
+  /** True if the chain has all filters of the route, and false if a pipeline is missing. Unset if policies may add a login. */
   readonly isComplete?: boolean;
 }
 
@@ -73,10 +74,22 @@ export function chainProblems(read: Reader, { before, backend, skipsPreflights, 
     return own;
   });
   for (const { filter, other, message } of wrongOrders(placed)) {
-    // Within one object, that object has the warning.
+    // If one pipeline has both filters, that pipeline gets the warning instead of the route.
     if (filter.owner !== other.owner && !(skipsPreflights && filter.preflights)) found.push(message);
   }
+  if (backend !== undefined && isComplete !== false) found.push(...missingRequests(read, before, backend));
   return [...new Set(found)].slice(0, maxProblems);
+}
+
+/** Finds the calls of the backend in a namespace that no pipeline of the route has filled. */
+function* missingRequests(read: Reader, before: RouteChain['before'], backend: string): Generator<string> {
+  const content = contentOf(read, backend);
+  if (content === undefined) return;
+  const earlier = before.filter((key) => typeof key === 'string').map((key) => contentOf(read, key)?.flow);
+  for (const wanted of unfilledNamespaces(content.flow, knownFilters(content))) {
+    if (earlier.every((flow) => flow !== undefined && allNodes(flow).every(({ namespace }) => namespace !== wanted)))
+      yield `${backend.replace('/', ' ')} has no request to send in the namespace ${wanted}; give the first node of that namespace a \`request\``;
+  }
 }
 
 /** Undefined if the object is missing or invalid, or is a GlobalFilter that stops no request before the backend. */

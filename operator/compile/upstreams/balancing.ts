@@ -5,6 +5,8 @@ import type { KeyPart, OutliersContent, StickyContent } from '#proxy/common/cont
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
+import { type AppliedPolicies, policiesBehind } from '../backend-policies/apply.ts';
 
 /** `path` is relative to the pool. */
 export type Warn = (path: string, message: string) => void;
@@ -45,6 +47,26 @@ export function balancingOf(pool: Pool, warn: Warn): Balancing {
     ...(slowStart === 0 ? {} : { slowStart }),
     ...(outliers === null ? {} : { outliers }),
   };
+}
+
+/** Finds the hash keys for which neither the pool nor any of its BackendPolicies selects a `policy`. */
+export function* hashKeysWithoutPolicy(
+  { loadBalance }: Pool,
+  applied: AppliedPolicies | null,
+): Generator<Parameters<Warn>> {
+  // A class or Gateway may name a key for only those of its routes that choose to hash.
+  if (loadBalance.policy !== undefined || applied?.general.has('loadBalance') === true) return;
+  for (const [field, policy] of [
+    ['headerHashKey', 'headerHash'],
+    ['hashKey', 'consistentHash'],
+  ] as const) {
+    const path = `loadBalance.${field}`;
+    const [owner] = applied === null ? [] : policiesBehind(applied, path);
+    // balancingOf() reports a `hashKey` that the pool itself sets.
+    if (!isOn(loadBalance[field]) || (field === 'hashKey' && owner === undefined)) continue;
+    const key = owner === undefined ? `\`${field}\`` : `\`${field}\` of ${owner}`;
+    yield [path, `${key} has no effect with the default policy \`roundRobin\`; set the policy \`${policy}\``];
+  }
 }
 
 function hasEndpoints({ service, serviceRegistry = '', registries = [] }: Pool): boolean {

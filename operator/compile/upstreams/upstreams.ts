@@ -16,7 +16,7 @@ import { isLoopbackHost } from '#proxy/common/primitives/net/proxy-variables.ts'
 import { poolTitle, standbyOf, unitName } from '#proxy/common/contract/units/names.ts';
 import { type AppliedPolicies, applyPolicies, policiesBehind, withPolicyNote } from '../backend-policies/apply.ts';
 import { type FittedBackend, fitToBackend } from '../backend-policies/fit.ts';
-import { balancingOf, type Warn } from './balancing.ts';
+import { balancingOf, hashKeysWithoutPolicy, type Warn } from './balancing.ts';
 import { emit } from '../engine/emit.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from '../engine/graph.ts';
@@ -258,6 +258,8 @@ function upstreamOf(
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, origin + message));
   };
   if (pool.memoryCache !== undefined) for (const warning of cacheWarnings(pool.memoryCache)) warn(...warning);
+  for (const [path, message] of hashKeysWithoutPolicy(pool, applied))
+    found.push(diagnostic('FieldWithoutEffect', place.object, `${place.path}.${path}`, message));
   const backend = { route: filter.sources[0].origin, service: servicePort, overTls };
   const fitted = applied === null ? null : fitToBackend(read, applied, backend);
   if (fitted?.warning !== undefined)

@@ -14,7 +14,7 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
   const consumers = new Map<string, ConsumerFacts>();
   /** `namespace/name` of the Consumer, by the ID of each of its budgets. */
   const owners = new Map<string, string>();
-  /** The same for its count of unpriced tokens, which enforces no limit. */
+  /** `namespace/name` of the Consumer, by the ID of its count of unpriced tokens. That count enforces no limit. */
   const unpriced = new Map<string, string>();
   const service = context.run.use(
     new LedgerService({

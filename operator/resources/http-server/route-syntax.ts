@@ -23,7 +23,7 @@ import { below } from './read-rules.ts';
 
 type Path = RuleFields['paths'][number];
 
-/** An edit usually keeps all rules but one. Paths of the findings are relative to the rule. */
+/** Caches the findings of each rule, with paths relative to the rule, because an edit usually changes only one rule. */
 const checked = { radix: new WeakMap<RuleFields, Finding[]>(), ordered: new WeakMap<RuleFields, Finding[]>() };
 
 export function literalFindings({ rules, routerKind }: HttpServerFields): Finding[] {

@@ -1,4 +1,4 @@
-// Words the advice for an unknown field. It only affects the message: unknown-field.ts decides on the code and on whether
+// Writes the hint for an unknown field. A hint only affects the message: unknown-field.ts decides on the code and on whether
 // an edit is refused, so a better hint never changes what is accepted.
 
 import type { z } from 'zod';

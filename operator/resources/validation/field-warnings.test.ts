@@ -66,7 +66,7 @@ describe('a field that depends on another', () => {
     ]),
     [weighted, weighted.replace('95', '5'), 'same share', filter('Proxy', `pools: [{ ${servers}, standby: { … } }]`)],
     ['pathPrefix: /a', 'path: /a/*', 'RadixTree', radix],
-    ['headerHashKey: a', "headerHashKey: ''", '`policy: headerHash`', balancing],
+    ['policy: ipHash, headerHashKey: a', "policy: ipHash, headerHashKey: ''", '`policy: headerHash`', balancing],
     ['policy: random, headerHashKey: a', 'headerHashKey: a', '`policy: random`', policy],
     [
       'stickySession: { mode: McpSession, lbCookieExpire: 1h }',
@@ -140,6 +140,8 @@ describe('a syntax that the field lacks', () => {
     ['$(headers.host)', 'geolocation=(self)', 'sent as it is', header],
     ['%REQ(x-id)%', '%C3%BCBER%20%DFE%20', 'sent as it is', header],
     ['{id}', '</users/{id}>; rel=item', 'sent as it is', header],
+    ['/users/{id}', '</users/{id}>', 'sent as it is', header],
+    ['body: $uri', "body: 'query($uri: ID) { page(id: $uri) }'", '`template`', filter('RequestAdaptor')],
     ['del: [X-Internal-*]', 'del: [X-Internal]', 'no wildcard', filter('ResponseAdaptor', 'header: { … }')],
     ['replace: /v2/$1', 'replace: /odata/$metadata', '`regexpReplace`', newPath],
     [
@@ -179,6 +181,19 @@ describe('a syntax that the field lacks', () => {
     const authorization = filter('RequestAdaptor', "header: { set: { Authorization: '…' } }");
     for (const value of ['a{hunter2}', '{{ hunter2 }}'])
       expect(authorization(value)).toEqual([expect.not.stringContaining('hunter2')]);
+  });
+
+  it.each([
+    [
+      "filters: [{ type: RequestHeaderModifier, requestHeaderModifier: { set: [{ name: X-Api-Key, value: 'a{hunter2}' }] } }]",
+      rule,
+    ],
+    ["steps: [{ do: [{ requestHeader: { name: Authorization, value: 'a{hunter2}' } }] }]", filter('Rewriter')],
+    ["url: 'http://a/?key={hunter2}'", filter('RemoteFilter')],
+    ['skipIf: $http_x_key == hunter2', auth],
+    [`template: 'header: { set: "Authorization: hunter2" }'`, filter('RequestAdaptor')],
+  ])('does not quote the credential in %s', (fields, findings) => {
+    expect(findings(fields)).toEqual([expect.not.stringContaining('hunter2')]);
   });
 
   it('does not displace the findings that refuse an edit', () => {

@@ -3,7 +3,7 @@
 
 import type { z } from 'zod';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import { absenceOf, metaOf, shapeOf } from '#proxy/common/primitives/schema/shape.ts';
@@ -14,9 +14,12 @@ import type { FieldPath, Finding } from './finding.ts';
 
 type Fields = Readonly<Record<string, z.ZodType>>;
 
+/** A URL with a password, or with a query, which may hold an API key. */
+const urlWithCredentials = /^\w+:\/\/.*[@?]/;
+
 const declaringFields = new WeakMap<Fields, readonly [string, z.ZodType][]>();
 
-/** Adds the warnings about the members of `written`, which is at `at` and has not been validated, to `found`. */
+/** Appends the warnings about one mapping to `found`. The mapping `written` is not validated yet; `at` is its path. */
 export function addFieldWarnings(fields: Fields, written: Mapping, at: FieldPath, found: Finding[]): void {
   const declaring = getOrInsert(declaringFields, fields, () =>
     Object.entries(fields).filter(([, field]) => metaOf(field).dependency ?? syntaxOf(field)),
@@ -32,8 +35,10 @@ export function addFieldWarnings(fields: Fields, written: Mapping, at: FieldPath
     for (const [steps, text] of textsIn(field, value)) {
       const foreign = typeof text === 'string' ? check(text, written) : null;
       if (foreign === null) continue;
-      const isSecret =
-        metaOf(field).secret || metaOf(entryOf(field)).secret || isCredentialName(String(steps[0] ?? ''));
+      // A header is named by its key in a map, or by `name` or `key` beside its value.
+      const names = [steps[0], at.at(-1), written['name'], written['key']].map(textOf);
+      const isMarked = metaOf(field).secret || metaOf(entryOf(field)).secret;
+      const isSecret = isMarked || names.some(isCredentialName) || urlWithCredentials.test(textOf(text));
       found.push(syntaxFinding([...at, name, ...steps], foreign, isSecret));
     }
   }
@@ -45,7 +50,7 @@ export function syntaxFindings({ syntax }: { syntax: SyntaxCheck }, text: string
   return foreign === null ? [] : [syntaxFinding(path, foreign, false)];
 }
 
-/** The same for the value of an annotation, in the form that the readers of annotations return. */
+/** Checks the syntax of an annotation's value. The result is spread into what the reader of that annotation returns. */
 export function syntaxComplaint({ syntax }: { syntax: SyntaxCheck }, value: string) {
   const foreign = syntax(value, {});
   return foreign === null

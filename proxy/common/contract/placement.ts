@@ -2,17 +2,17 @@
 // places from these facts alone, and so need not know any kind of filter by name.
 
 export interface Placement {
-  /** It ends the flow with `responseNotFound` if there is no response yet. The text is the remedy. */
+  /** The filter ends the flow with `responseNotFound` if there is no response yet. The text is the remedy. */
   readonly needsResponse?: string | false;
-  /** It replaces the response, and is meant for calls that have failed or must not be made. */
+  /** The filter replaces the response, and is meant for calls that have failed or must not be made. */
   readonly replacesResponse?: boolean;
-  /** It prepares a call to a server. The text says what happens if it runs after the last call. */
+  /** The filter prepares a call to a server. The text says what happens if it runs after the last call. */
   readonly afterCall?: string;
-  /** It `answers` CORS preflights, or `refuses` them because they carry no credentials. */
+  /** The filter `answers` CORS preflights, or `refuses` them because they carry no credentials. */
   readonly preflights?: 'answers' | 'refuses' | false;
-  /** It needs the claims that an earlier filter has verified. */
+  /** The filter needs the claims that an earlier filter has verified. */
   readonly readsClaims?: boolean;
-  /** The only MQTT packets on which it acts. */
+  /** The only MQTT packets on which the filter acts. */
   readonly packetType?: 'Connect' | 'Publish';
 }
 

@@ -110,7 +110,8 @@ const spec = z.strictObject({
     .optional()
     .meta(
       lacks(
-        [/^(?!0$|(?:\$\w+|\$\{[^{}]+\})+$).+/s],
+        // The warning quotes the match, which ends at an operator because a credential may follow.
+        [/^(?!0$|(?:\$\w+|\$\{[^{}]+\})+$)[^=~]*[=~]*/],
         'is never empty, so every request is admitted without asking; write only a variable that a Rewriter sets',
       ),
     ),

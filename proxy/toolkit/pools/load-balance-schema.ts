@@ -82,7 +82,13 @@ export const loadBalanceSchema = z
       .enum(balancingPolicies)
       .meta({ description: 'How a server is selected. Default: `roundRobin`.' })
       .optional(),
-    headerHashKey: text('Header to hash for `headerHash`.').optional().meta(hashedHeader),
+    headerHashKey: text('Header to hash for `headerHash`.')
+      .optional()
+      .meta({
+        ...plainName,
+        // A BackendPolicy may supply a missing `policy`, so compile judges that case.
+        dependency: (written: Mapping) => (written['policy'] === undefined ? null : hashedHeader.dependency(written)),
+      }),
     hashKey: list(
       keyPartSchema,
       16,

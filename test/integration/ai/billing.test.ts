@@ -39,8 +39,20 @@ const never = new Promise(() => {});
 const attempts: Record<string, [string, object, Script[], number, number]> = {
   'broken-tool-call': ['messages', {}, [brokenCall, brokenCall], 84, 42.42],
   'error-with-usage': ['chat/completions', {}, [json({ error: {}, usage }, 500), json(completion())], 84, 42.42],
-  'retry-with-usage': ['chat/completions', { model: 'again' }, [json({ error: {}, usage }, 500), json(completion())], 84, 84],
-  'retry-of-endless-error': ['chat/completions', { model: 'again' }, [(response) => void response.writeHead(500).write('{'), json(completion())], 42, 42],
+  'retry-with-usage': [
+    'chat/completions',
+    { model: 'again' },
+    [json({ error: {}, usage }, 500), json(completion())],
+    84,
+    84,
+  ],
+  'retry-of-endless-error': [
+    'chat/completions',
+    { model: 'again' },
+    [(response) => void response.writeHead(500).write('{'), json(completion())],
+    42,
+    42,
+  ],
   refusal: ['chat/completions', {}, [refusal, json(completion())], 42, 0.42],
   'json-for-a-stream': ['chat/completions', stream, [json(completion()), refusal], 42, 42],
   'failed-response': ['responses', stream, [events(failedResponse), refusal], 42, 42],
@@ -73,7 +85,10 @@ const objects = (teams = [...Object.keys(attempts), 'unsent', 'sent', 'mixed']) 
         { name: 'again', providerType: 'openai', baseURL: provider.url, retryPolicy: 'fast' },
         { name: 'down', providerType: 'openai', baseURL: `http://127.0.0.1:${closedPort}`, retryPolicy: 'slow' },
       ],
-      resilience: [{ name: 'slow', kind: 'Retry', waitDuration: '1m', retryNonIdempotent: true }, { name: 'fast', kind: 'Retry', waitDuration: '50ms', retryNonIdempotent: true }],
+      resilience: [
+        { name: 'slow', kind: 'Retry', waitDuration: '1m', retryNonIdempotent: true },
+        { name: 'fast', kind: 'Retry', waitDuration: '50ms', retryNonIdempotent: true },
+      ],
       models: [
         { name: 'chat', targets: [dear], fallback: [cheap] },
         { name: 'unpriced', targets: [unpriced], fallback: [cheap] },
@@ -82,7 +97,11 @@ const objects = (teams = [...Object.keys(attempts), 'unsent', 'sent', 'mixed']) 
           targets: [dear],
           fallback: [unpriced, { ...dear, price: { ...free.price, cacheRead: 1 } }, free, cheap],
         },
-        ...['claude', 'retried', 'again', 'down'].map((name) => ({ name, targets: [target(name, name, 1)], fallback: [cheap] })),
+        ...['claude', 'retried', 'again', 'down'].map((name) => ({
+          name,
+          targets: [target(name, name, 1)],
+          fallback: [cheap],
+        })),
       ],
       consumerSelector: {},
       consumers: [

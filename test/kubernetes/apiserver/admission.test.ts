@@ -14,6 +14,7 @@ import { systemClock } from '#proxy/common/process/clock.ts';
 import { openAuthority } from '#operator/fleet/identity/authority.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { logTo } from '#proxy/common/process/log.ts';
+import { ConsoleClient } from '#test/support/clients/console-client.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import type { Member } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -25,10 +26,14 @@ let gateway: Gateway;
 let operator: Member;
 let release: string;
 let port: number;
+let consolePort: number;
 
 beforeAll(async () => {
   port = await reservePort();
-  gateway = await Gateway.create({ flags: ['--webhook-listen', `127.0.0.1:${port}`, '--release', `r${port}`] });
+  consolePort = await reservePort();
+  gateway = await Gateway.create({
+    flags: ['--webhook-listen', `127.0.0.1:${port}`, '--release', `r${port}`, `--console=${consolePort}`],
+  });
   release = `r${port}`;
   const { client, name: namespace } = gateway.namespace;
   await registerWebhook(client, { name: `${release}-webhook`, port, namespace });
@@ -183,6 +188,26 @@ describe('the admission webhook, called by an API server', () => {
       expect(status).toBe(422);
       expect(causes.map((cause) => cause.field)).toContain(field);
       expect(message).not.toContain('canary');
+    }
+  });
+
+  it('admits settings that cannot work, and warns in the response and the console', async () => {
+    const servers = [95, 5].map((weight) => ({ url: `http://127.0.0.1:${9000 + weight}`, weight }));
+    const filters = [
+      { name: 'key', kind: 'RequestAdaptor', header: { set: { 'X-Api-Key': 'a{canary}' } } },
+      { name: 'proxy', kind: 'Proxy', pools: [{ servers }] },
+      { name: 'sorry', kind: 'Fallback', mockCode: 200 },
+    ];
+    const { status, warnings } = await create('Pipeline', 'slips', { filters });
+    expect(status).toBe(201);
+    const { token } = await (await clusterFromKubeconfig(inject('apiServer').kubeconfig, Date.now)).access();
+    const object = { kind: 'Pipeline', namespace: gateway.namespace.name, name: 'slips' };
+    const page = () => new ConsoleClient(`http://127.0.0.1:${consolePort}`, token).get('/api/object', object);
+    await expect.poll(page, { timeout: 20_000 }).toBeDefined();
+    for (const shown of [warnings, await page()].map((one) => JSON.stringify(one))) {
+      for (const part of ['is sent as it is', 'different weights', 'every good response'])
+        expect(shown).toContain(part);
+      expect(shown).not.toContain('canary');
     }
   });
 

@@ -37,7 +37,7 @@ export function unpricedTargets(read: Reader, controller: Controller, object: Pl
         if (fault === undefined) return [];
         const message = `${fault.text} consumers with a budget in dollars skip this target, and get another target or 403; set \`price.input\` and \`price.output\` in dollars per million tokens, to 0 only if calls are free`;
         const path = `spec.models[${index}].${field}[${at}]`;
- return { ...diagnostic('ModelNotPriced', object, path, message), severity: fault.severity };
+        return { ...diagnostic('ModelNotPriced', object, path, message), severity: fault.severity };
       }),
     ),
   );
@@ -48,7 +48,9 @@ export function unpricedDefault(read: Reader, controller: Controller, provider: 
   const fault = priceFault(controller.spec, provider, requestsByModel(read, controller).get('*') ?? []);
   if (fault === undefined) return [];
   const message = `${fault.text} consumers with a budget in dollars get 403; list the models in \`models\` of the controller, each target with a \`price\`, and remove \`providerName\``;
-  return [{ ...diagnostic('ModelNotPriced', place.object, `${place.path}.providerName`, message), severity: fault.severity }];
+  return [
+    { ...diagnostic('ModelNotPriced', place.object, `${place.path}.providerName`, message), severity: fault.severity },
+  ];
 }
 
 /** The names and patterns of the models that consumers with a budget in dollars may use. Key: the controller's object key. */
@@ -97,7 +99,8 @@ function priceFault(
     return calcPrice({}, model, { ...seller, timestamp })?.model_price['input_mtok'] === undefined;
   });
   const named = (model: string): string => `${JSON.stringify(model)} at provider "${providerName}"`;
-  if (unpriced !== undefined) return { text: `the price of model ${named(unpriced)} is unknown, so`, severity: 'warning' };
+  if (unpriced !== undefined)
+    return { text: `the price of model ${named(unpriced)} is unknown, so`, severity: 'warning' };
   const pattern = models.find((model) => model.endsWith('*'));
   if (pattern === undefined) return undefined;
   return { text: `${named(pattern)} may match models that the price list lacks, for which`, severity: 'info' };

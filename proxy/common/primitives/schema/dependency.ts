@@ -37,7 +37,10 @@ export function overriddenBy(others: readonly string[], remedy = 'keep only one 
   };
 }
 
-/** Easegress exports unset fields as Go's zero values. An empty mapping switches a feature on with its defaults. */
+/**
+ * Whether a field counts as set. `0`, `''`, `false` and `[]` do not, because Easegress exports unset fields that way.
+ * An empty mapping does, because it switches a feature on with its defaults.
+ */
 export function isOn(value: unknown): boolean {
   return Array.isArray(value) ? value.length > 0 : Boolean(value);
 }

@@ -9,14 +9,14 @@ import { expressionOf, isPathPattern, prefixBeforeStar } from '../paths/path-pat
 export interface ForeignSyntax {
   /** The part of the text that does not work. */
   readonly found: string;
-  /** What happens instead, and the remedy. It follows "which". */
+  /** What happens instead, and the remedy. The warning reads "FIELD has FOUND, which EFFECT". */
   readonly effect: string;
 }
 
 /** Is called for each text of the field. `written` is the mapping around the field. */
 export type SyntaxCheck = (text: string, written: Mapping) => ForeignSyntax | null;
 
-/** Declares that the field has none of these syntaxes. */
+/** Declares that a match of one of `patterns` is a syntax that the field does not support. */
 export function lacks(patterns: readonly RegExp[], effect: string): { syntax: SyntaxCheck } {
   return {
     syntax(text) {
@@ -53,10 +53,12 @@ const ofOtherGateways = [
   /%[A-Z]{3}[A-Z_]{0,60}(?:\([^()]{0,120}\)|_[A-Z]{2,20})%|%\[[a-z][^\]]{0,120}\]/,
   // Spring, KrakenD and Caddy: `{id}`, `{JWT.sub}`. A `Link` may hold a URI template, `{SHA}` begins a hash,
   // and GraphQL nests braces.
-  /\{(?<!(?:\$|\{[^}]{0,200})\{)[A-Za-z_][\w.]{0,80}\}(?![\w}]|.{0,200}\brel=)/,
+  /\{(?<!(?:\$|\{[^}]{0,200})\{)[A-Za-z_][\w.]{0,80}\}(?![\w}]|.{0,200}\brel=|[^\s<]{0,200}>)/,
 ];
+/** A path parameter as in Express: `/users/:id`. */
 export const parameter = /(?<=\/):[a-z_]\w*(?=\/|$)/i;
 
+/** For a header value or other short text that the gateway sends unchanged. */
 export function literalText(remedy: string) {
   return firstOf(
     lacks([/\{vault:\/\/[^{}]{1,120}\}/], 'is sent as it is; take a credential from a Secret with `valueFrom`'),
@@ -64,11 +66,13 @@ export function literalText(remedy: string) {
   );
 }
 
+/** For a body that the gateway sends unchanged. */
 export function literalBody(remedy: string) {
   const effect = `is sent as it is; ${remedy}`;
   const [inAny, inLine] = [lacks([ownTemplate], effect), lacks([ownTemplate, variable], effect)];
-  // A body of several lines may be a script, which has variables of its own.
-  const syntax: SyntaxCheck = (text, written) => (text.trim().includes('\n') ? inAny : inLine).syntax(text, written);
+  // Scripts, which have several lines, and GraphQL queries have `$variables` of their own.
+  const code = /\n|\b(?:query|mutation)\b/;
+  const syntax: SyntaxCheck = (text, written) => (code.test(text.trim()) ? inAny : inLine).syntax(text, written);
   return { syntax };
 }
 
@@ -78,6 +82,7 @@ export function literalUrl(remedy: string) {
   return lacks(patterns, `is sent as it is; ${remedy}`);
 }
 
+/** For a new path, which can hold neither a query nor a host. */
 export const withoutQuery = firstOf(
   lacks([/\?/], 'is escaped and stays in the path; change the query with a Rewriter'),
   lacks([/^https?:\/\//], 'becomes part of the path; write only a path, and select the host with a pool or a redirect'),
@@ -90,6 +95,7 @@ export const onlyGroups = lacks(
 );
 
 const asVariable = 'is not replaced; this field takes variables, such as `$http_x_user`';
+/** For text in which only `$variables` are replaced. */
 export const onlyVariables = lacks([template, ...ofOtherGateways], asVariable);
 export const onlyVariablesInBody = lacks([ownTemplate], asVariable);
 
@@ -97,6 +103,7 @@ const outsideActions = lacks(
   [variable, ...ofOtherGateways, parameter],
   'is sent as it is; this field is a template, so write an action such as `{{ .params.id }}`',
 );
+/** For a template. Only the text outside its actions is checked. */
 export const onlyTemplates: { syntax: SyntaxCheck } = {
   syntax: (text, written) => outsideActions.syntax(text.replaceAll(/\{\{.*?(?:\}\}|$)/gs, ''), written),
 };
@@ -152,6 +159,7 @@ export function literalPath({ prefix, regexp, isExact = false }: PathFields): { 
   };
 }
 
+/** For a regular expression, which takes neither nginx's `~` nor path parameters. */
 export const plainRegexp = firstOf(
   lacks(
     [/^~\*?(?=[ ^/])|^\/(?=\^)/],

@@ -42,7 +42,7 @@ export function outputProblems(tree: Tree, output: z.ZodObject | undefined, spec
 
 const actionLine = new RegExp(`^[ \\t]*(?:${placeholder}[ \\t]*)+$`, 'gm');
 
-/** For a template whose output must be empty or one of `results`. */
+/** Returns a warning if the template can print text that is neither empty nor one of `results`. */
 export function unknownResult(tree: Tree, results: readonly string[]): string | null {
   const wrong = outputsOf(tree)
     .filter((text) => !text.includes(placeholder))
@@ -115,23 +115,15 @@ function* misfits(value: unknown, schema: z.ZodType, path: string): Generator<st
   const isOpen =
     typeof value === 'string' && (shape.type === 'leaf' ? value.includes(placeholder) : value.startsWith(placeholder));
   if (value === null || value === '' || isOpen) return;
-  const fails = (remedy: string): string => {
-    const what =
-      typeof value === 'string'
-        ? quoted(value.replaceAll(placeholder, '…'))
-        : Array.isArray(value)
-          ? 'a list'
-          : 'a map';
-    return `\`${path}\` is ${what}, so the filter fails; ${remedy}`;
-  };
+  // Text in place of a map or list is not quoted, because it may be a header with a credential.
+  const form = typeof value === 'string' ? 'text' : Array.isArray(value) ? 'a list' : 'a map';
+  const fails = (remedy: string, found = form): string => `\`${path}\` is ${found}, so the filter fails; ${remedy}`;
   if (shape.type === 'leaf') {
     const issue = schema.safeParse(value).error?.issues[0];
     if (issue === undefined) return;
-    if (typeof value !== 'string') yield fails('print text, in quotes or as a block with `|`');
-    else
-      yield fails(
-        `use ${issue.code === 'invalid_value' ? `one of ${issue.values.filter(Boolean).join(', ')}` : issue.message}`,
-      );
+    const valid = issue.code === 'invalid_value' ? `one of ${issue.values.filter(Boolean).join(', ')}` : issue.message;
+    if (typeof value === 'string') yield fails(`use ${valid}`, quoted(value));
+    else yield fails('print text, in quotes or as a block with `|`');
   } else if (shape.type === 'list') {
     if (!Array.isArray(value)) yield fails('print a list');
   } else if (!isMapping(value)) {
@@ -174,7 +166,7 @@ function unknownField(
   return `the template prints the field \`${path}\`, which this filter ${unknown === 'refuse' ? 'fails on' : 'ignores'}; ${remedy}`;
 }
 
-/** For text that only its actions make valid YAML. A key that starts a line is at the top level. */
+/** Finds misspelt top-level keys line by line, for output that cannot be parsed without running its actions. */
 function misspeltLines(text: string, { shape: fields }: z.ZodObject): string[] {
   return Array.from(new Set(text.match(/^[\w-]+(?=:(?:\s|$))/gm))).flatMap((name) => {
     const meant = name in fields ? null : meantField(name, fields);
