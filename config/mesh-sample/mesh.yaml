@@ -17,7 +17,7 @@ spec:
     - name: stock
       resilience:
         failureCodes: [503]
-        retry: { maxAttempts: 3, waitDuration: 10ms }
+        retry: { maxAttempts: 3, waitDuration: 25ms }
     - name: rates
       tenant: finance
       allow:
