@@ -39,7 +39,9 @@ export interface Requester {
 }
 
 export abstract class CacheForward
-  implements Required<Omit<UpstreamCallbacks, 'server' | 'sent' | 'released' | 'settled' | 'dueAt'>>, UpstreamCall
+  implements
+    Required<Omit<UpstreamCallbacks, 'server' | 'sent' | 'readDiscarded' | 'released' | 'settled' | 'dueAt'>>,
+    UpstreamCall
 {
   protected readonly lookup: Requester;
   /** Null once the client has disconnected or received a response. */
