@@ -8,7 +8,7 @@ import { askAt, command, kubectl, proxyAddress, TestSpace } from '#test/support/
 
 const patiently = { timeout: 60_000, interval: 250 };
 
-it('gives all Ingresses retries, outlier detection and compression, and lets a Service override one field', async () => {
+it('gives all Ingresses retries and compression, ejects no Pod for a common failure, and lets a Service override one field', async () => {
   const [ofClass = '', ofService = ''] = fencedBlocks(readFileSync('docs/guides/backend-policy.md', 'utf8')).map(
     ({ text }) => text,
   );
@@ -64,7 +64,8 @@ it('gives all Ingresses retries, outlier detection and compression, and lets a S
     await fail();
     await expect.poll(() => counted(/^easegress_upstream_events_total.*"retry"/, space), patiently).toBe(retries);
     for (let sent = 0; sent < 10; sent++) await fail();
-    await expect.poll(() => counted(/^easegress_upstream_ejected_endpoints/, space), patiently).toBe(1);
+    // Both Pods fail alike, so neither is to blame.
+    expect(await counted(/^easegress_upstream_ejections_total/, space)).toBe(0);
   }
 });
 
