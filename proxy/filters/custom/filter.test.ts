@@ -203,3 +203,14 @@ it('loads a filter from a package', async () => {
   const bench = await load(`export { default } from 'own-filter';`);
   expect((await ended(bench.send())).text).toBe('packed');
 });
+
+it('keeps the secret of one filter out of the rejection that is logged for all filters of its module', async () => {
+  const { deps, warnings } = watchedDeps();
+  const text = handling(
+    `process.listeners('unhandledRejection').find(({ name }) => name === 'onRejection')(new Error('bad URL ' + spec.url));`,
+    `spec: { url: { type: 'string', secret: true } },`,
+  );
+  await load(text, { url: 'another-hook' }, deps);
+  await ended((await load(text, { url: 'zq7-xk42-vw9' })).send('/'));
+  expect(warnings).toEqual([expect.stringContaining('bad URL <redacted>')]);
+});

@@ -27,13 +27,21 @@ export const custom = defineFilter({
     const file = scope.fileOf(source) || path.resolve(name.replaceAll('/', '_'));
     let secrets: Readonly<Record<string, string>> = {};
     const placed = (error: unknown): Error => withPlace(error, { name, file, placeOf }, Object.values(secrets));
+    const trouble = scope.trouble(name, 'a promise of a filter was rejected, and nothing handled it');
+    // Reports begin before the module's `create`, which may already start promises with its secrets.
+    const endReports = reportRejections({
+      file,
+      secrets: () => Object.values(secrets),
+      report: (error, allSecrets) => trouble(withPlace(error, { name, file, placeOf }, allSecrets)),
+    });
     try {
       const definition = readDefinition(await loadModule({ file, text }));
       const { results = [] } = definition;
       secrets = readSecrets(definition, spec.spec, (valueFrom) => secretText(scope, valueFrom));
       const own = await createFilter(definition, { ...spec.spec, ...secrets }, scope);
-      return new CustomInstance(own, { spec, scope, file, placed, results, readsBodies: bodyCall.test(text) });
+      return new CustomInstance(own, { spec, scope, endReports, placed, results, readsBodies: bodyCall.test(text) });
     } catch (error) {
+      endReports();
       throw placed(error);
     }
   },
@@ -52,7 +60,7 @@ const bodyCall = /\.(?:text|bytes)\(\)/;
 interface CustomFilterContext {
   readonly spec: CustomSpec;
   readonly scope: FilterScope;
-  readonly file: string;
+  readonly endReports: () => void;
   readonly placed: (error: unknown) => Error;
   readonly results: readonly string[];
   readonly readsBodies: boolean;
@@ -69,15 +77,14 @@ class CustomInstance implements FilterInstance {
   private readonly endReports: () => void;
   private readonly warn: (error: unknown) => void;
 
-  constructor(own: Filter, { spec, scope, file, placed, results, readsBodies }: CustomFilterContext) {
+  constructor(own: Filter, { spec, scope, endReports, placed, results, readsBodies }: CustomFilterContext) {
     this.readsBodies = readsBodies;
     this.own = own;
     this.scope = scope;
     this.module = moduleName(spec.module);
     this.placed = placed;
     this.timeoutMs = durationMs(spec.timeout);
-    const trouble = scope.trouble(this.module, 'a promise of a filter was rejected, and nothing handled it');
-    this.endReports = reportRejections({ file, report: (error) => trouble(this.placed(error)) });
+    this.endReports = endReports;
     this.warn = scope.trouble(this.module, 'a custom filter has a bug');
     this.results = [...customSchema.results, ...results];
   }
@@ -155,7 +162,8 @@ function withPlace(error: unknown, { name, file, placeOf }: LoadedModule, secret
 // and does not count as a bug of the gateway.
 interface ModuleInUse {
   readonly file: string;
-  readonly report: (error: unknown) => void;
+  readonly secrets: () => readonly string[];
+  readonly report: (error: unknown, allSecrets: readonly string[]) => void;
 }
 
 const inUse = new Set<ModuleInUse>();
@@ -172,7 +180,9 @@ function reportToModules(reason: unknown): boolean {
   const known = [...inUse].filter(({ file }) => framesOf(reason, file).length > 0);
   // Errors from Node's own functions often lack the caller's stack frame. The caller was one of the modules.
   const blamed = known.length === 0 && hasNoFile(reason) ? [...inUse] : known;
-  for (const { report } of blamed) report(reason);
+  // Any of the blamed filters may have caused the rejection, so each report must hide the secrets of all of them.
+  const allSecrets = [...new Set(blamed.flatMap(({ secrets }) => secrets()))];
+  for (const { report } of blamed) report(reason, allSecrets);
   return blamed.length > 0 || isOfModule(reason);
 }
 
