@@ -5,7 +5,10 @@ import { watchedNamespaces } from '../engine/inputs.ts';
 import { fleetInput } from '../listeners/fleet.ts';
 import { operatorNamespace } from './options.ts';
 
-/** Continues the remedy "create one". `value` enables the kind in the chart. `isAlwaysRead`: see classFilterKinds. */
+/**
+ * Continues the remedy "create one". `value` enables the kind in the chart. With `isAlwaysRead`, the operator reads the kind
+ * in its own namespace even if that namespace is not watched.
+ */
 export function sharedObjectHint(read: Reader, value: string, { isAlwaysRead = false } = {}): string {
   if (read.get(fleetInput, '') === null) return '';
   const watched = read.get(watchedNamespaces, '');

@@ -197,3 +197,45 @@ it('serves a login at every moment if the cluster always has one, and ends with 
     { numRuns: 300 },
   );
 });
+
+const ingressTo = (name: string, path: string, annotations = {}) => ({
+  ...objectOf('Ingress', { rules: [{ http: { paths: [{ path, backend: { service: { name } } }] } }] }),
+  annotations,
+});
+const routeTo = (name: string, host: string, more = {}) =>
+  objectOf('HTTPRoute', { hostnames: [host], rules: [{ backendRefs: [{ name }], ...more }] });
+
+it.each([
+  ['an Ingress', true, replacement, ingressTo('one', '/a'), ingressTo('two', '/b')],
+  ['an HTTPRoute', true, replacement, routeTo('one', 'a'), routeTo('two', 'b')],
+  ['a route to other Services', false, replacement, routeTo('three', 'a'), routeTo('two', 'b')],
+  [
+    'a protected Ingress',
+    false,
+    replacement,
+    ingressTo('one', '/a', { [filters]: 'Filter/a' }),
+    ingressTo('two', '/a'),
+  ],
+  ['a protected HTTPRoute', false, replacement, routeTo('one', 'a', attached), routeTo('two', 'a')],
+  ['an Ingress whose GlobalFilter waits', false, classFilter, ingressTo('one', '/a'), ingressTo('two', '/b')],
+])('the deletion of a Service applies the waiting edit of %s: %s', (_, applies, waiting, ...[before, after]) => {
+  const { hold, put, remove, serves } = orderOf(before, objectOf('Service'));
+  hold(waiting);
+  put(after);
+  expect(serves(before)).toBe(true);
+  remove(objectOf('Service'));
+  expect(serves(after)).toBe(applies);
+});
+
+it('a new route does not overtake the edit that moves a GlobalFilter to its Gateway', () => {
+  const routeOn = (name: string) => rawObject('HTTPRoute', name, { parentRefs: [{ name, namespace: 'infra' }] });
+  const [onNew, onFormer, slow] = [routeOn('new'), routeOn('edge'), objectOf('Pipeline', {}, 'infra')];
+  const { hold, put, serves } = orderOf(gatewayFilter);
+  hold(slow);
+  hold(replacement);
+  put({ ...gatewayFilter, spec: { targetRefs: [{ kind: 'Gateway', name: 'new' }] } });
+  [onNew, onFormer, onNew].forEach(put);
+  expect([gatewayFilter, onNew, onFormer].map(serves)).toEqual([true, false, true]);
+  put(slow);
+  expect([gatewayFilter, onNew].map(serves)).toEqual([false, true]);
+});

@@ -2,13 +2,14 @@
 // replaces a login creates the new object first, and the routes would be open if the old object's removal overtook it.
 //
 // A removal is the deletion of an object whose kind has `parts`, or an edit that loses a part (resources/parts.ts). It
-// stays behind the changes of its namespace, and behind those of the objects that cover it or that it covers. All other
-// changes apply as soon as their own inputs are known.
+// stays behind the changes of its namespace, and behind those of the objects that cover it or that it covers. A route
+// that joins a class or Gateway stays behind a waiting removal that also adds this target to a GlobalFilter or policy. All
+// other changes apply as soon as their own inputs are known.
 
 import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import type { RawObject } from '#operator/resources/object.ts';
+import { type ObjectKey, parseKey, type RawObject } from '#operator/resources/object.ts';
 import { losesPart } from '#operator/resources/parts.ts';
 
 export interface OrderOptions {
@@ -24,14 +25,19 @@ export interface OrderOptions {
  */
 const waitForRoutesMs = 30_100;
 
-interface PendingChange {
+interface Relations {
+  /** The classes and Gateways that an object covers. */
+  readonly targets: Set<string>;
+  /** The classes and Gateways that serve an object. */
+  readonly parents: Set<string>;
+}
+
+/** The relations are those of the applied version and of all pending versions. */
+interface PendingChange extends Relations {
   readonly key: string;
   readonly namespace: string;
   /** The batch in which the object began to wait. */
   readonly since: number;
-  /** The classes and Gateways that the applied or a pending version covers, and those that serve it. */
-  readonly targets: Set<string>;
-  readonly parents: Set<string>;
   /** Null for a deletion. */
   object: RawObject | null;
   /** Null while the object waits for an input of its own. */
@@ -41,6 +47,8 @@ interface PendingChange {
   /** The versions before the removals. A version that restores all of their parts cancels the wait. */
   readonly removedFrom: RawObject[];
   waitsForRoutes: boolean;
+  /** The applied version is a route without protection of its own, and one of its Services has been deleted. */
+  hasLostService?: true;
   cancelTimer?: () => void;
 }
 
@@ -69,12 +77,13 @@ export class ChangeOrder implements Disposable {
    * Otherwise it is called at once, or for a removal by a later release(). Returns whether it was called.
    */
   submit(key: string, object: RawObject | null, apply: (() => void) | null): boolean {
+    if (object === null && key.startsWith('Service/')) this.noteDeletedService(parseKey(key));
     const known = this.pending.get(key);
     const before = known?.object ?? this.applied.get(key);
     const isRemoval = before !== undefined && known?.object !== object && this.removes(before, object);
     const staysRemoval = known !== undefined && known.removedFrom.some((version) => this.removes(version, object));
     const removedIn = isRemoval ? this.batch : staysRemoval ? known.removedIn : -1;
-    if (apply !== null && removedIn === -1) {
+    if (apply !== null && removedIn === -1 && !this.joinsWaitingCover(key, object)) {
       this.finish({ key, object, apply });
       return true;
     }
@@ -111,6 +120,43 @@ export class ChangeOrder implements Disposable {
     return after === null ? kind.parts !== undefined : losesPart(kind, before, after);
   }
 
+  /** Waiting would make such a route fail. A protected route still waits, because its requests could go to an open route. */
+  private noteDeletedService({ namespace, name }: ObjectKey): void {
+    for (const change of this.pending.values()) {
+      const route = change.namespace === namespace ? this.applied.get(change.key) : undefined;
+      if (!route || this.options.kinds.get(route.kind)?.unprotectedServices?.(route).includes(name) !== true) continue;
+      change.hasLostService = true;
+      this.isDirty = true;
+    }
+  }
+
+  /** Whether a route gains a class or Gateway whose new GlobalFilter or policy is only held back by a removal. */
+  private joinsWaitingCover(key: string, object: RawObject | null): boolean {
+    if (this.pending.size === 0) return false;
+    const route = this.gainedRelations(key, object);
+    if (route.parents.size === 0) return false;
+    return [...this.pending.values()].some(
+      (cover) =>
+        cover.apply !== null && covers(cover, route) && covers(this.gainedRelations(cover.key, cover.object), route),
+    );
+  }
+
+  /** The relations of `object` that the applied version lacks. Any gained target also counts as `*` of its kind. */
+  private gainedRelations(key: string, object: RawObject | null): Relations {
+    const [before, after] = [this.relationsOf(this.applied.get(key)), this.relationsOf(object)];
+    const targets = [...after.targets].filter((target) => !before.targets.has(target));
+    return {
+      targets: new Set(targets.flatMap((target) => [target, target.replace(/\/.*/, '/*')])),
+      parents: new Set([...after.parents].filter((parent) => !before.parents.has(parent))),
+    };
+  }
+
+  private relationsOf(object: RawObject | null | undefined): Relations {
+    const relations = { targets: new Set<string>(), parents: new Set<string>() };
+    if (object) this.noteRelations(relations, object);
+    return relations;
+  }
+
   private begin(key: string, namespace: string): PendingChange {
     const relations = { targets: new Set<string>(), parents: new Set<string>(), waitsForRoutes: false };
     const change = {
@@ -131,7 +177,7 @@ export class ChangeOrder implements Disposable {
    * Only compile knows the class of an Ingress without `ingressClassName`, and the Gateway behind a ListenerSet. Such a
    * route counts as served by every class or Gateway, for which `*` stands.
    */
-  private noteRelations({ targets, parents }: PendingChange, { kind, namespace, name, spec }: RawObject): void {
+  private noteRelations({ targets, parents }: Relations, { kind, namespace, name, spec }: RawObject): void {
     for (const target of mappingsIn(
       kind === 'Gateway' ? [{ kind, name }] : (spec['targetRefs'] ?? [spec['targetRef']]),
     )) {
@@ -167,11 +213,13 @@ export class ChangeOrder implements Disposable {
 }
 
 function isBehind(removal: PendingChange, earlier: PendingChange): boolean {
+  // A change that removes nothing is a route that joins a class or Gateway.
+  if (removal.removedIn === -1) return earlier.apply !== null && covers(earlier, removal);
   if (earlier.since > removal.removedIn) return false;
-  if (earlier.namespace === removal.namespace) return true;
+  if (earlier.namespace === removal.namespace && !removal.hasLostService) return true;
   return covers(earlier, removal) || (removal.waitsForRoutes && covers(removal, earlier));
 }
 
-function covers({ targets }: PendingChange, { parents }: PendingChange): boolean {
+function covers({ targets }: Relations, { parents }: Relations): boolean {
   return targets.size > 0 && [...parents].some((parent) => targets.has(parent));
 }

@@ -46,6 +46,7 @@ const shared = {
   needs: ['ConfigMap', 'Namespace'],
   references: gatewayReferences,
   parts,
+  unprotectedServices,
 } satisfies Partial<ResourceKind>;
 
 const partPaths = [
@@ -67,6 +68,17 @@ function parts({ spec, annotations }: RawObject): string[] {
   const pipelines = backends.filter(({ kind }) => kind === 'Pipeline');
   const required = readRequirements(annotations[requiredFiltersAnnotation]).map(formatRequirement);
   return [...partsAt(spec, ...partPaths), ...partsAt(pipelines, 'name'), ...required];
+}
+
+function unprotectedServices({ spec, namespace: own }: RawObject): unknown[] {
+  const rules = entries(spec['rules']);
+  const backends = rules.flatMap((rule) => entries(rule['backendRefs']));
+  const filters = [...rules, ...backends].flatMap((holder) => entries(holder['filters']));
+  const mayRefuse =
+    rules.some((rule) => entries(rule['backendRefs']).length === 0) ||
+    backends.some(({ kind = 'Service' }) => kind !== 'Service') ||
+    filters.some(({ type }) => type === 'ExtensionRef' || type === 'ExternalAuth');
+  return mayRefuse ? [] : backends.filter(({ namespace = own }) => namespace === own).map(({ name }) => name);
 }
 
 /** The annotation becomes a TLS option of each listener that has a hostname and needs a certificate. */

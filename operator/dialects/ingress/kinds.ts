@@ -77,6 +77,7 @@ export const ingressKinds: readonly ResourceKind[] = [
     usedAnnotations: readableAnnotations,
     references,
     parts,
+    unprotectedServices,
     namedObjects: namedByIngress,
     shared,
     explain: {
@@ -90,10 +91,20 @@ export const ingressKinds: readonly ResourceKind[] = [
   { ...ingressClassKind, usedAnnotations: (all) => all, explain: { hosts: () => [] } },
 ];
 
-function parts({ spec, annotations }: RawObject): string[] {
-  const ofRules = ['host', 'http.paths.path', 'http.paths.backend.resource'].map((field) => `rules.${field}`);
+function parts(object: RawObject): string[] {
   return [
-    ...partsAt(spec, 'ingressClassName', 'tls.hosts', 'defaultBackend.*', 'defaultBackend.resource', ...ofRules),
+    ...partsAt(object.spec, 'ingressClassName', 'tls.hosts', 'defaultBackend.*', 'rules.host', 'rules.http.paths.path'),
+    ...protectingParts(object),
+  ];
+}
+
+function unprotectedServices(object: RawObject): string[] {
+  return protectingParts(object).length > 0 ? [] : Array.from(namedByIngress(object.spec), ({ name }) => name);
+}
+
+function protectingParts({ spec, annotations }: RawObject): string[] {
+  return [
+    ...partsAt(spec, 'defaultBackend.resource', 'rules.http.paths.backend.resource'),
     ...Object.keys(annotations).filter((name) => protectingKeyOf(name) !== null || bearsOnProtection(name)),
     ...(annotations[filtersAnnotation]?.match(/[^\s,]+/g) ?? []),
   ];

@@ -1,6 +1,7 @@
 // Decides whether a login's public paths count on a route. A rule on claims in another pipeline refuses every request
 // without claims. If all ways to the backend meet such a rule, a public path would lock out even the rule's members, so
-// the login ignores it. Proxies, `explain` and `diff` all use this file. No rule is ever skipped because of its result.
+// the login ignores it. Proxies, `explain` and `diff` all use this file. The decision only affects the login: the later
+// rules run in any case, so a wrong decision cannot admit a stranger.
 
 import type { FilterSchema } from '../filter-schema.ts';
 import { type NodeContent, nodeName } from '../units/flow.ts';
