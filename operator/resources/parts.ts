@@ -22,11 +22,28 @@ export function partsAt(spec: unknown, ...paths: readonly string[]): string[] {
 
 /** Whether `after` lacks a part of `before`. A part that several rules have counts once for each rule. */
 export function losesPart(kind: ResourceKind, before: RawObject, after: RawObject): boolean {
-  const left = Map.groupBy(partsOf(kind, after), String);
-  return partsOf(kind, before).some((part) => left.get(part)?.pop() === undefined);
+  return hasMore(partsOf(kind, before), partsOf(kind, after));
 }
 
-const kindsWithFilters: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter']);
+/** The fields of all kinds that say which requests an object takes, and where it sends them. */
+const reachPaths = [
+'ingressClassName', 'parentRefs', 'hostnames', 'port', 'defaultBackend', 'route.hosts',
+  ...['hosts', 'hostRegexp', 'matches', 'backendRefs.name', 'http.paths'].map((field) => `rules.${field}`),
+  ...['path', 'pathPrefix', 'pathRegexp', 'methods', 'backend'].map((field) => `rules.paths.${field}`),
+  ...['servers.url', 'service', 'serviceName'].map((field) => `filters.pools.${field}`),
+];
+
+/** Whether `after` has a parent, host, path or backend that `before` lacks. */
+export function reachesFurther(before: RawObject, after: RawObject): boolean {
+  return hasMore(partsAt(after.spec, ...reachPaths), partsAt(before.spec, ...reachPaths));
+}
+
+function hasMore(parts: readonly string[], others: readonly string[]): boolean {
+  const left = Map.groupBy(others, String);
+  return parts.some((part) => left.get(part)?.pop() === undefined);
+}
+
+export const kindsWithFilters: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter']);
 
 function partsOf({ parts, namedObjects }: ResourceKind, object: RawObject): string[] {
   const named = [...(namedObjects?.(object.spec) ?? [])].filter(({ kind }) => kindsWithFilters.has(kind));

@@ -228,7 +228,7 @@ it.each([
 });
 
 it('a new route does not overtake the edit that moves a GlobalFilter to its Gateway', () => {
-  const routeOn = (name: string) => rawObject('HTTPRoute', name, { parentRefs: [{ name, namespace: 'infra' }] });
+  const routeOn = (name: string) => rawObject('HTTPRoute', name, { hostnames: [name], parentRefs: [{ name, namespace: 'infra' }] });
   const [onNew, onFormer, slow] = [routeOn('new'), routeOn('edge'), objectOf('Pipeline', {}, 'infra')];
   const { hold, put, serves } = orderOf(gatewayFilter);
   hold(slow);
@@ -238,4 +238,69 @@ it('a new route does not overtake the edit that moves a GlobalFilter to its Gate
   expect([gatewayFilter, onNew, onFormer].map(serves)).toEqual([true, false, true]);
   put(slow);
   expect([gatewayFilter, onNew].map(serves)).toEqual([false, true]);
+});
+
+const [open, guarded] = [{ filters: [{ name: 'adapt', kind: 'RequestAdaptor' }] }, users('a')];
+const pipelineEdit = edit('Pipeline', open, guarded);
+const filterEdit = edit('Filter', { kind: 'RequestAdaptor' }, { kind: 'Validator' });
+const usesFilter = { filters: [{ name: 'shared', filterRef: { name: 'one' } }] };
+const attaching = { [filters]: 'Filter/other, Pipeline/one' };
+const attachingRoute = ingressTo('app', '/a', attaching);
+const classFilterWith = (beforePipeline: Spec) => ({ ...classFilter, spec: { ...classFilter.spec, beforePipeline } });
+const inSystem = (object: RawObject) => ({ ...object, namespace: 'system' });
+const server = objectOf('HTTPServer', { rules: [{ paths: [{ backend: 'one' }] }] });
+const foreignRoute = objectOf('HTTPRoute', { rules: [{ backendRefs: [{ kind: 'Pipeline', name: 'one', namespace: 'default' }] }] }, 'shop');
+const hostEdit = [routeTo('app', 'a', attached), routeTo('app', 'b', attached)];
+
+it.each<[string, boolean, readonly RawObject[], RawObject, ...RawObject[]]>([
+  ['a new route to the Pipeline', true, pipelineEdit, server],
+  ['a new route to the deleted Pipeline', true, [pipelineEdit[0]], server],
+  ['a route from another namespace', true, pipelineEdit, foreignRoute],
+  ['another Service behind the Pipeline', true, pipelineEdit, ingressTo('vault', '/a', attaching), attachingRoute],
+  ['a new Pipeline with the Filter', true, filterEdit, objectOf('Pipeline', usesFilter)],
+  ['a route under the GlobalFilter', true, [open, guarded].map(classFilterWith), ingress],
+  ['a route under a GlobalFilter with the Filter', true, filterEdit.map(inSystem), ingress, classFilterWith(usesFilter)],
+  ['an open route on the new host of a protected route', true, hostEdit, { ...routeTo('app', 'b'), name: 'open' }],
+  ['a default backend', true, hostEdit, objectOf('Ingress', { defaultBackend: {} })],
+  ['a route on another host', false, hostEdit, { ...routeTo('app', 'c'), name: 'open' }],
+  ['a route without the Pipeline', false, pipelineEdit, ingressTo('app', '/a')],
+  ['a further protection', false, pipelineEdit, ingressTo('app', '/a', { ...attaching, [allowed]: '::1' }), attachingRoute],
+])('%s stays behind a waiting removal: %s', (_, waits, ...[[before = replacement, after], later, ...others]) => {
+  const slow = { ...replacement, namespace: before.namespace };
+  const { hold, put, remove, serves } = orderOf(before, ...others);
+  hold(slow);
+  if (after === undefined) remove(before);
+  else put(after);
+  put(later);
+  expect([before, later].map(serves)).toEqual([true, !waits]);
+  put(slow);
+  expect([before, later].map(serves)).toEqual([false, true]);
+});
+
+it('serves no path with a Pipeline that was replaced before the path was added', async () => {
+  const action = fc.constantFrom('replace', 'replace slowly', 'add path', 'hold', 'settle');
+  await fc.assert(
+    fc.property(fc.array(fc.tuple(action, fc.constantFrom('a', 'b')), { minLength: 10, maxLength: 30 }), (steps) => {
+      let pipeline = objectOf('Pipeline', open);
+      const { order, hold, put, serves } = orderOf(pipeline);
+      const versions = [pipeline];
+      const routes: { route: RawObject; oldestVersion: number }[] = [];
+      for (const [index, [step, name]] of steps.entries()) {
+        if (step.startsWith('replace')) {
+          pipeline = objectOf('Pipeline', { filters: [{ name: `filter-${index}` }] });
+          if (step === 'replace') versions.push(pipeline);
+          (step === 'replace' ? put : hold)(pipeline);
+        } else if (step === 'add path') {
+          const paths = Array.from({ length: index + 1 }, (_, path) => `/${path}`);
+          const route = { ...annotated(attaching), name, spec: { rules: [rule(name, ...paths)] } };
+          routes.push({ route, oldestVersion: versions.length - 1 });
+          put(route);
+        } else (step === 'hold' ? hold : put)({ ...replacement, name });
+        expect(routes.filter(({ route, oldestVersion }) => serves(route) && versions.findIndex(serves) < oldestVersion)).toEqual([]);
+      }
+      [pipeline, { ...replacement, name: 'a' }, { ...replacement, name: 'b' }].forEach(put);
+      expect(order.size).toBe(0);
+    }),
+    { numRuns: 300 },
+  );
 });

@@ -2,15 +2,18 @@
 // replaces a login creates the new object first, and the routes would be open if the old object's removal overtook it.
 //
 // A removal is the deletion of an object whose kind has `parts`, or an edit that loses a part (resources/parts.ts). It
-// stays behind the changes of its namespace, and behind those of the objects that cover it or that it covers. A route
-// that joins a class or Gateway stays behind a waiting removal that also adds this target to a GlobalFilter or policy. All
-// other changes apply as soon as their own inputs are known.
+// stays behind the changes of its namespace, and behind those of the objects that cover it or that it covers.
+//
+// A removal may also bring a protection, such as a login in place of another filter. An addition, which is a new object or
+// an edit that gains a host, path or backend, therefore stays behind the delayed changes that it may rely on (reliance.ts).
+// All other changes apply as soon as their own inputs are known.
 
 import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { type ObjectKey, parseKey, type RawObject } from '#operator/resources/object.ts';
-import { losesPart } from '#operator/resources/parts.ts';
+import { kindsWithFilters, losesPart, reachesFurther } from '#operator/resources/parts.ts';
+import { names, relianceOf } from './reliance.ts';
 
 export interface OrderOptions {
   readonly kinds: Kinds;
@@ -46,6 +49,10 @@ interface PendingChange extends Relations {
   removedIn: number;
   /** The versions before the removals. A version that restores all of their parts cancels the wait. */
   readonly removedFrom: RawObject[];
+  /** The newest version whose inputs were known, so that only the order delays it. Null for a deletion. */
+  delayed?: RawObject | null;
+  /** The delayed changes that this object's additions stay behind. */
+  reliesOn?: ReadonlySet<PendingChange>;
   waitsForRoutes: boolean;
   /** The applied version is a route without protection of its own, and one of its Services has been deleted. */
   hasLostService?: true;
@@ -83,12 +90,14 @@ export class ChangeOrder implements Disposable {
     const isRemoval = before !== undefined && known?.object !== object && this.removes(before, object);
     const staysRemoval = known !== undefined && known.removedFrom.some((version) => this.removes(version, object));
     const removedIn = isRemoval ? this.batch : staysRemoval ? known.removedIn : -1;
-    if (apply !== null && removedIn === -1 && !this.joinsWaitingCover(key, object)) {
+    const reliesOn = apply === null || object === null ? [] : this.reliedOnBy(key, object);
+    if (apply !== null && removedIn === -1 && reliesOn.length === 0) {
       this.finish({ key, object, apply });
       return true;
     }
     const change = known ?? this.begin(key, (object ?? before)?.namespace ?? '');
     Object.assign(change, { object, apply, removedIn });
+    if (apply !== null) Object.assign(change, { delayed: object, reliesOn: new Set(reliesOn) });
     for (const version of [before, object]) if (version) this.noteRelations(change, version);
     if (isRemoval) change.removedFrom.push(before);
     if (isRemoval && change.targets.size > 0) this.waitForRoutes(change);
@@ -130,30 +139,39 @@ export class ChangeOrder implements Disposable {
     }
   }
 
-  /** Whether a route gains a class or Gateway whose new GlobalFilter or policy is only held back by a removal. */
-  private joinsWaitingCover(key: string, object: RawObject | null): boolean {
-    if (this.pending.size === 0) return false;
-    const route = this.gainedRelations(key, object);
-    if (route.parents.size === 0) return false;
-    return [...this.pending.values()].some(
-      (cover) =>
-        cover.apply !== null && covers(cover, route) && covers(this.gainedRelations(cover.key, cover.object), route),
+  /** The delayed changes that this version must not overtake. Only a further addition waits for further changes. */
+  private reliedOnBy(key: string, object: RawObject): PendingChange[] {
+    const { kinds } = this.options;
+    if (this.pending.size === 0 || !this.isTracked(object)) return [];
+    const known = this.pending.get(key);
+    const before = known?.delayed ?? this.applied.get(key);
+    if (before !== undefined && !reachesFurther(before, object)) return [...(known?.reliesOn ?? [])];
+    const relations = this.relationsOf(object);
+    const mayRelyOn = relianceOf(kinds, object);
+    const protects = (other: RawObject): boolean => covers(this.relationsOf(other), relations) || mayRelyOn(other);
+    return [...this.pending.values()].filter(
+      (change) => change !== known && this.affectedBy(change).some(protects),
     );
   }
 
-  /** The relations of `object` that the applied version lacks. Any gained target also counts as `*` of its kind. */
-  private gainedRelations(key: string, object: RawObject | null): Relations {
-    const [before, after] = [this.relationsOf(this.applied.get(key)), this.relationsOf(object)];
-    const targets = [...after.targets].filter((target) => !before.targets.has(target));
-    return {
-      targets: new Set(targets.flatMap((target) => [target, target.replace(/\/.*/, '/*')])),
-      parents: new Set([...after.parents].filter((parent) => !before.parents.has(parent))),
-    };
+  /** The objects that may protect more once a delayed change applies. Deleted filters close the routes that name them. */
+  private affectedBy({ key, delayed }: PendingChange): RawObject[] {
+    const applied = this.applied.get(key);
+    // A deleted GlobalFilter no longer covers its targets, so only its name counts.
+    const object = delayed === null && applied && kindsWithFilters.has(applied.kind) ? { ...applied, spec: {} } : delayed;
+    if (!object) return [];
+    if (object.kind !== 'Filter') return [object];
+    return [object, ...[...this.applied.values()].filter((user) => names(this.options.kinds, user, object))];
   }
 
-  private relationsOf(object: RawObject | null | undefined): Relations {
+  private isTracked({ kind }: RawObject): boolean {
+    const { parts, namedObjects } = this.options.kinds.get(kind) ?? {};
+    return (parts ?? namedObjects) !== undefined;
+  }
+
+  private relationsOf(object: RawObject): Relations {
     const relations = { targets: new Set<string>(), parents: new Set<string>() };
-    if (object) this.noteRelations(relations, object);
+    this.noteRelations(relations, object);
     return relations;
   }
 
@@ -205,16 +223,14 @@ export class ChangeOrder implements Disposable {
   private finish({ key, object, apply }: Pick<PendingChange, 'key' | 'object' | 'apply'>): void {
     this.pending.get(key)?.cancelTimer?.();
     if (this.pending.delete(key)) this.isDirty = true;
-    const { parts, namedObjects } = this.options.kinds.get(object?.kind ?? '') ?? {};
-    if (object === null || (parts ?? namedObjects) === undefined) this.applied.delete(key);
+    if (object === null || !this.isTracked(object)) this.applied.delete(key);
     else this.applied.set(key, object);
     apply?.();
   }
 }
 
 function isBehind(removal: PendingChange, earlier: PendingChange): boolean {
-  // A change that removes nothing is a route that joins a class or Gateway.
-  if (removal.removedIn === -1) return earlier.apply !== null && covers(earlier, removal);
+  if (removal.reliesOn?.has(earlier) === true) return true;
   if (earlier.since > removal.removedIn) return false;
   if (earlier.namespace === removal.namespace && !removal.hasLostService) return true;
   return covers(earlier, removal) || (removal.waitsForRoutes && covers(removal, earlier));
