@@ -1,17 +1,23 @@
 {{- /* Easegress's objects cannot be installed together with their CRDs. The first installation therefore creates them in a hook,
 with the labels of the release, so that the next upgrade makes them part of it. A rollback to the first revision deletes them,
 so the hook runs then too. A GlobalFilter with targets is never a hook, because its routes would be open until the hook runs. */ -}}
+{{- $namespace := include "easegress.namespace" . }}
+{{- $wanted := list }}
+{{- $hooks := list }}
 {{- range .Values.extraObjects }}
 {{- range regexSplit "(?m)^---\\s*$" (tpl (kindIs "string" . | ternary . (toYaml .)) $) -1 }}
 {{- $object := fromYaml . }}
 {{- $kind := printf "%s/%s" (get $object "apiVersion") (get $object "kind") }}
+{{- $id := dict "apiVersion" $object.apiVersion "kind" $object.kind "namespace" (($object.metadata).namespace | default $.Release.Namespace) "name" ($object.metadata).name }}
+{{- $wanted = append $wanted $id }}
 {{- $lacksCrd := and (hasPrefix "easegress.megaease.com/" $kind) (not ($.Capabilities.APIVersions.Has $kind)) }}
 {{- $hasTargets := and (hasSuffix "/GlobalFilter" $kind) ($object.spec).targetRefs }}
 {{- /* A cluster answers the lookup with a list, even an empty one. `helm template` gets nothing. */}}
-{{- if and $lacksCrd $hasTargets (lookup "v1" "Service" (include "easegress.namespace" $) "") }}
+{{- if and $lacksCrd $hasTargets (lookup "v1" "Service" $namespace "") }}
 {{- include "easegress.refuse" (printf "extraObjects has GlobalFilter %s, which cannot be created before its CRD exists, so routes would be served without it. Install the CRDs, and then repeat this command:\n\n  helm template %s CHART --show-only templates/crds.yaml | kubectl apply --server-side -f -" ($object.metadata).name $.Release.Name) }}
 {{- end }}
 {{- if and $lacksCrd (not $hasTargets) }}
+{{- $hooks = append $hooks $id }}
 {{- $marks := dict "helm.sh/hook" "post-install,post-upgrade,post-rollback" "meta.helm.sh/release-name" $.Release.Name "meta.helm.sh/release-namespace" $.Release.Namespace }}
 {{- $metadata := dict "annotations" $marks "labels" (dict "app.kubernetes.io/managed-by" "Helm") }}
 ---
@@ -19,6 +25,25 @@ so the hook runs then too. A GlobalFilter with targets is never a hook, because 
 {{- else }}
 ---
 {{ trim . }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- /* Helm does not delete a hook's object that leaves the values. A revision with hooks therefore lists them in a ConfigMap,
+and the next upgrade replaces each object that has left by a hook that deletes itself. */}}
+{{- $record := printf "%s-hooks" (include "easegress.fullname" .) }}
+{{- if and $hooks (lookup "v1" "Service" $namespace "") }}
+---
+{{ dict "apiVersion" "v1" "kind" "ConfigMap" "metadata" (dict "name" $record "namespace" $namespace) "data" (dict "objects" (toJson $hooks)) | toYaml }}
+{{- else if .Release.IsUpgrade }}
+{{- range ((lookup "v1" "ConfigMap" $namespace $record).data).objects | default "[]" | fromJsonArray }}
+{{- if and (not (has . $wanted)) ($.Capabilities.APIVersions.Has (printf "%s/%s" .apiVersion .kind)) }}
+{{- $stored := lookup .apiVersion .kind .namespace .name }}
+{{- $annotations := ($stored.metadata).annotations | default dict }}
+{{- if and (eq (get $annotations "meta.helm.sh/release-name") $.Release.Name) (ne (get $annotations "helm.sh/resource-policy") "keep") }}
+{{- $marks := dict "helm.sh/hook" "post-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+---
+{{ dict "apiVersion" .apiVersion "kind" .kind "metadata" (dict "name" .name "namespace" .namespace "annotations" $marks) "spec" $stored.spec | toYaml }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -107,9 +107,11 @@ describe('releases', () => {
     expect(await kinds()).toEqual(Object.keys(specs));
     await run('rollback', 'easegress', '1', '--namespace', 'zero');
     expect(await kinds()).toEqual(Object.keys(specs));
-    await upgrade('easegress', 'zero', ...flags);
-    await upgrade('easegress', 'zero', '--set-json', `extraObjects=${JSON.stringify(objects.slice(1))}`);
-    expect(await kinds()).toEqual(Object.keys(specs).slice(1));
+    // The first object leaves the values while it is a hook, and the second as a part of the release.
+    for (const dropped of [1, 2]) {
+      await upgrade('easegress', 'zero', '--set-json', `extraObjects=${JSON.stringify(objects.slice(dropped))}`);
+      expect(await kinds()).toEqual(Object.keys(specs).slice(dropped));
+    }
     await uninstall('easegress', 'zero');
     expect(await kinds()).toEqual([]);
   });
