@@ -199,6 +199,18 @@ describe('cookieDomain', () => {
     expect(ctx.request?.headers.get('x-origin-request-url')).toBe('https://ci.shop.test/jobs');
   });
 
+  it.each([
+    ['http', {}, ''],
+    ['https', {}, ':8080'],
+    ['http', { 'Sec-Fetch-Mode': 'navigate' }, ':8080'],
+    ['http', { 'X-Forwarded-Proto': 'https' }, ':8080'],
+  ] as const)('only returns to a port that the browser reached with TLS: %s, %j', async (scheme, headers, port) => {
+    const browser = await open({ cookieDomain: 'shop.test' });
+    const started = await browser.get('/wiki', headers, { ...at('wiki.shop.test:8080'), scheme });
+    const back = await browser.get(await answerTo(started), {}, at('shop.test'));
+    expect(locationOf(back)).toBe(`https://wiki.shop.test${port}/wiki`);
+  });
+
   it("leaves a tool's own callback to the tool, behind the login", async () => {
     const [browser, target] = [await open({ cookieDomain: 'shop.test' }), '/callback?code=4f2a&state=77c1'];
     const started = await browser.get(target, {}, at('ci.shop.test'));

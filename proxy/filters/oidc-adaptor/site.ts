@@ -48,6 +48,8 @@ export class Site {
     const target = isRepeatable ? sentTarget : '/';
     if (this.domain === '') return target;
     const url = URL.parse(this.originOf(ctx));
+    // The port of an `http://` link serves no TLS.
+    if (url !== null && this.fixed?.protocol === 'https:' && url.port !== '' && isPlainLink(ctx)) url.port = this.fixed.port;
     return url !== null && isWithin(hostName(url.hostname), this.domain) ? url.origin + target : null;
   }
 
@@ -73,4 +75,10 @@ export class Site {
     forbidStoring(headers);
     for (const cookie of cookies) headers.append('Set-Cookie', cookie + attributes);
   }
+}
+
+/** A load balancer may have ended TLS. Then it says so, or the browser sends `Sec-Fetch-Mode`, which it omits without TLS. */
+function isPlainLink({ request }: RequestContext): boolean {
+  if (request?.scheme !== 'http') return false;
+  return !request.headers.has('sec-fetch-mode') && request.headers.get('x-forwarded-proto') !== 'https';
 }
