@@ -447,6 +447,16 @@ describe('with a strict ServiceMesh', () => {
     ]);
   });
 
+  it('admits every caller before the ServiceMesh arrives and after it is deleted', async () => {
+    const guard = serviceMesh({ name: 'stock', tenant: 'store', allow: [{ from: ['orders'], pathRegex: '/public' }] });
+    const admitted: boolean[] = [];
+    for (const objects of [[], [guard], []]) {
+      await apply(...objects);
+      admitted.push((await curl(orders, '10.96.0.12/private')) === 'stock:8080 1.1');
+    }
+    expect(admitted).toEqual([true, false, true]);
+  });
+
   it('keeps known destinations without an operator, and refuses a first call', async () => {
     await apply(serviceMesh());
     await mesh.stopOperator();
