@@ -27,7 +27,12 @@ export function losesPart(kind: ResourceKind, before: RawObject, after: RawObjec
 
 /** The fields of all kinds that say which requests an object takes, and where it sends them. */
 const reachPaths = [
-'ingressClassName', 'parentRefs', 'hostnames', 'port', 'defaultBackend', 'route.hosts',
+  'ingressClassName',
+  'parentRefs',
+  'hostnames',
+  'port',
+  'defaultBackend',
+  'route.hosts',
   ...['hosts', 'hostRegexp', 'matches', 'backendRefs.name', 'http.paths'].map((field) => `rules.${field}`),
   ...['path', 'pathPrefix', 'pathRegexp', 'methods', 'backend'].map((field) => `rules.paths.${field}`),
   ...['servers.url', 'service', 'serviceName'].map((field) => `filters.pools.${field}`),

@@ -228,7 +228,8 @@ it.each([
 });
 
 it('a new route does not overtake the edit that moves a GlobalFilter to its Gateway', () => {
-  const routeOn = (name: string) => rawObject('HTTPRoute', name, { hostnames: [name], parentRefs: [{ name, namespace: 'infra' }] });
+  const routeOn = (name: string) =>
+    rawObject('HTTPRoute', name, { hostnames: [name], parentRefs: [{ name, namespace: 'infra' }] });
   const [onNew, onFormer, slow] = [routeOn('new'), routeOn('edge'), objectOf('Pipeline', {}, 'infra')];
   const { hold, put, serves } = orderOf(gatewayFilter);
   hold(slow);
@@ -249,7 +250,11 @@ const attachingRoute = ingressTo('app', '/a', attaching);
 const classFilterWith = (beforePipeline: Spec) => ({ ...classFilter, spec: { ...classFilter.spec, beforePipeline } });
 const inSystem = (object: RawObject) => ({ ...object, namespace: 'system' });
 const server = objectOf('HTTPServer', { rules: [{ paths: [{ backend: 'one' }] }] });
-const foreignRoute = objectOf('HTTPRoute', { rules: [{ backendRefs: [{ kind: 'Pipeline', name: 'one', namespace: 'default' }] }] }, 'shop');
+const foreignRoute = objectOf(
+  'HTTPRoute',
+  { rules: [{ backendRefs: [{ kind: 'Pipeline', name: 'one', namespace: 'default' }] }] },
+  'shop',
+);
 const hostEdit = [routeTo('app', 'a', attached), routeTo('app', 'b', attached)];
 
 it.each<[string, boolean, readonly RawObject[], RawObject, ...RawObject[]]>([
@@ -259,12 +264,24 @@ it.each<[string, boolean, readonly RawObject[], RawObject, ...RawObject[]]>([
   ['another Service behind the Pipeline', true, pipelineEdit, ingressTo('vault', '/a', attaching), attachingRoute],
   ['a new Pipeline with the Filter', true, filterEdit, objectOf('Pipeline', usesFilter)],
   ['a route under the GlobalFilter', true, [open, guarded].map(classFilterWith), ingress],
-  ['a route under a GlobalFilter with the Filter', true, filterEdit.map(inSystem), ingress, classFilterWith(usesFilter)],
+  [
+    'a route under a GlobalFilter with the Filter',
+    true,
+    filterEdit.map(inSystem),
+    ingress,
+    classFilterWith(usesFilter),
+  ],
   ['an open route on the new host of a protected route', true, hostEdit, { ...routeTo('app', 'b'), name: 'open' }],
   ['a default backend', true, hostEdit, objectOf('Ingress', { defaultBackend: {} })],
   ['a route on another host', false, hostEdit, { ...routeTo('app', 'c'), name: 'open' }],
   ['a route without the Pipeline', false, pipelineEdit, ingressTo('app', '/a')],
-  ['a further protection', false, pipelineEdit, ingressTo('app', '/a', { ...attaching, [allowed]: '::1' }), attachingRoute],
+  [
+    'a further protection',
+    false,
+    pipelineEdit,
+    ingressTo('app', '/a', { ...attaching, [allowed]: '::1' }),
+    attachingRoute,
+  ],
 ])('%s stays behind a waiting removal: %s', (_, waits, ...[[before = replacement, after], later, ...others]) => {
   const slow = { ...replacement, namespace: before.namespace };
   const { hold, put, remove, serves } = orderOf(before, ...others);
@@ -296,7 +313,9 @@ it('serves no path with a Pipeline that was replaced before the path was added',
           routes.push({ route, oldestVersion: versions.length - 1 });
           put(route);
         } else (step === 'hold' ? hold : put)({ ...replacement, name });
-        expect(routes.filter(({ route, oldestVersion }) => serves(route) && versions.findIndex(serves) < oldestVersion)).toEqual([]);
+        expect(
+          routes.filter(({ route, oldestVersion }) => serves(route) && versions.findIndex(serves) < oldestVersion),
+        ).toEqual([]);
       }
       [pipeline, { ...replacement, name: 'a' }, { ...replacement, name: 'b' }].forEach(put);
       expect(order.size).toBe(0);

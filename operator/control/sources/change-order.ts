@@ -149,16 +149,15 @@ export class ChangeOrder implements Disposable {
     const relations = this.relationsOf(object);
     const mayRelyOn = relianceOf(kinds, object);
     const protects = (other: RawObject): boolean => covers(this.relationsOf(other), relations) || mayRelyOn(other);
-    return [...this.pending.values()].filter(
-      (change) => change !== known && this.affectedBy(change).some(protects),
-    );
+    return [...this.pending.values()].filter((change) => change !== known && this.affectedBy(change).some(protects));
   }
 
   /** The objects that may protect more once a delayed change applies. Deleted filters close the routes that name them. */
   private affectedBy({ key, delayed }: PendingChange): RawObject[] {
     const applied = this.applied.get(key);
     // A deleted GlobalFilter no longer covers its targets, so only its name counts.
-    const object = delayed === null && applied && kindsWithFilters.has(applied.kind) ? { ...applied, spec: {} } : delayed;
+    const object =
+      delayed === null && applied && kindsWithFilters.has(applied.kind) ? { ...applied, spec: {} } : delayed;
     if (!object) return [];
     if (object.kind !== 'Filter') return [object];
     return [object, ...[...this.applied.values()].filter((user) => names(this.options.kinds, user, object))];

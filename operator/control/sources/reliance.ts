@@ -13,13 +13,13 @@ export function relianceOf(kinds: Kinds, object: RawObject): (other: RawObject) 
   // Each kind of route has its own ways to name filters and backends, so every word counts as a name.
   const annotations = kinds.get(object.kind)?.usedAnnotations?.(object.annotations) ?? {};
   const words = new Set([JSON.stringify(object.spec), ...Object.values(annotations)].join().split(/[^\w.-]+/));
-return (other) => {
-  if (object.namespace !== other.namespace && !words.has(other.namespace)) return false;
-  if (kindsWithFilters.has(other.kind)) return words.has(other.name);
-  if (partsAt(other.spec, 'targetRefs', 'targetRef').length > 0) return true;
-  // A route gets the requests that a more specific, protected route of its host does not take yet.
-  return (hostsOf(kinds, other) ?? []).some((host) => host === '*' || hosts.includes('*') || hosts.includes(host));
-};
+  return (other) => {
+    if (object.namespace !== other.namespace && !words.has(other.namespace)) return false;
+    if (kindsWithFilters.has(other.kind)) return words.has(other.name);
+    if (partsAt(other.spec, 'targetRefs', 'targetRef').length > 0) return true;
+    // A route gets the requests that a more specific, protected route of its host does not take yet.
+    return (hostsOf(kinds, other) ?? []).some((host) => host === '*' || hosts.includes('*') || hosts.includes(host));
+  };
 }
 
 export function names(kinds: Kinds, object: RawObject, other: RawObject): boolean {

@@ -49,7 +49,8 @@ export class Site {
     if (this.domain === '') return target;
     const url = URL.parse(this.originOf(ctx));
     // The port of an `http://` link serves no TLS.
-    if (url !== null && this.fixed?.protocol === 'https:' && url.port !== '' && isPlainLink(ctx)) url.port = this.fixed.port;
+    if (url !== null && this.fixed?.protocol === 'https:' && url.port !== '' && isPlainLink(ctx))
+      url.port = this.fixed.port;
     return url !== null && isWithin(hostName(url.hostname), this.domain) ? url.origin + target : null;
   }
 
