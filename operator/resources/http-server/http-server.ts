@@ -186,8 +186,7 @@ const fields = z.strictObject({
   className: text('Class of the gateway that serves this object. Default: `easegress`.', 253).default(defaultClassName),
   address: text('Address to listen on; empty listens on all addresses.', 253).default('').meta({ restricts: true }),
   port: integer('Port to listen on. 0 picks a free port, for tests.', 0, 65_535),
-  http3: flag('Also serves HTTP/3, on the same port number of UDP. Requires `https`.')
-    .default(false),
+  http3: flag('Also serves HTTP/3, on the same port number of UDP. Requires `https`.').default(false),
   https: flag('Enables TLS, and HTTP/2 with it.').meta({ protects: true }).default(false),
   keepAlive: flag('If false, the connection is closed after every response.').default(true),
   keepAliveTimeout: durationField(

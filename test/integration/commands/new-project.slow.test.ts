@@ -36,7 +36,7 @@ it.each(['function', 'filter'])('creates a %s that has types, passes its tests a
   copyFileSync(path.join(root, 'proxy/testing/testdata/cases.mjs'), path.join(cwd, 'cases.test.mjs'));
 
   await run(path.join(root, 'node_modules/.bin/tsc'), ['--skipLibCheck', 'false'], { cwd });
-  expect((await run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })).stdout).toMatch(/^# pass 10$/m);
+  expect((await run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })).stdout).toMatch(/^# pass 11$/m);
   const { stdout, stderr } = await run(process.execPath, [cli, 'validate', '.'], { cwd });
   expect(stdout + stderr).not.toMatch(/\.json|node_modules/);
   // Users commit this file, so it must stay small, and free of code under other licenses.
