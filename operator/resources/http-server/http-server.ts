@@ -19,7 +19,6 @@ import {
   text,
 } from '#proxy/common/primitives/schema/fields.ts';
 import { plainName, literalCondition, onlyVariables } from '#proxy/common/primitives/schema/syntax.ts';
-import { needs } from '#proxy/common/primitives/schema/dependency.ts';
 import { accessLogSchema, logSyntax } from './access-log.ts';
 import { defaultClassName } from '../class-name.ts';
 import type { ResourceKind } from '../kind.ts';
