@@ -200,6 +200,7 @@ const onlyUnderOverload = new Set(['connection: {{reason}}', 'shed: {{what}}', '
 
 /** These metrics only have series under a memory limit, with an unread object, with an AI budget, or after a long stream. */
 const absentAtRest = new Set([
+  'easegress_operator_required_filter_missing_routes',
   'easegress_proxy_memory_limit_bytes',
   'easegress_operator_unread_inputs',
   'easegress_ai_budget_stale',
