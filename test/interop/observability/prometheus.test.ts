@@ -198,7 +198,10 @@ function filled(query: string): string {
 /** These queries only return values above zero, which would take an overload. Their series must still exist. */
 const onlyUnderOverload = new Set(['connection: {{reason}}', 'shed: {{what}}', 'overload: {{resource}}']);
 
-/** These metrics only have series under a memory limit, with an unread object, with an AI budget, or after a long stream. */
+/**
+ * These metrics only have series with a missing required filter, under a memory limit, with an unread object, with an AI
+ * budget, or after a long stream.
+ */
 const absentAtRest = new Set([
   'easegress_operator_required_filter_missing_routes',
   'easegress_proxy_memory_limit_bytes',
