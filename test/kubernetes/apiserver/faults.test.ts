@@ -127,6 +127,8 @@ describe('the Kubernetes source over a bad network', () => {
     await faults.put('a');
     await faults.put('b');
     await faults.remove('a');
+    // The source drops a deletion if the same batch creates the object again.
+    await faults.caughtUp();
     await faults.put('a');
     await faults.remove('b');
     await faults.caughtUp();
