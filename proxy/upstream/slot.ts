@@ -71,7 +71,7 @@ export class UpstreamSlot implements Upstream {
     this.healthyEndpoints = current?.content.breaker === undefined ? null : endpointsOf(current.healthy);
     if (before === null || before === this.healthyEndpoints) return;
     if ([...(this.healthyEndpoints ?? [])].every((endpoint) => before.has(endpoint))) return;
-    current?.policies?.breaker?.serverArrived(current.policies.shared.now());
+    current?.policies?.breaker?.serverArrived(current.policies.shared.now(), before.size === 0);
   }
 
   ownsCookie(pair: string): boolean {

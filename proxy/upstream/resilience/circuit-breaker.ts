@@ -133,11 +133,12 @@ export class CircuitBreaker {
 
   /**
    * Called when the pool has a new or recovered server. If calls have been failing for lack of servers, an open circuit
-   * stops waiting, and any other circuit forgets those calls, which could otherwise still open it.
+   * stops waiting, and any other circuit forgets those calls, which could otherwise still open it. The same holds if
+   * the pool had no server at all, because the requests that a dying server loses can open the circuit first.
    */
-  serverArrived(now: number): void {
+  serverArrived(now: number, poolWasEmpty: boolean): void {
     withLock(this.words, word.lock, () => {
-      if (this.at(word.lackedServer) === 0) return;
+      if (!poolWasEmpty && this.at(word.lackedServer) === 0) return;
       this.words[word.lackedServer] = 0;
       if (this.state === 'open') this.setSince(this.since - this.openFor(now));
       else if (this.state === 'halfOpen') this.change('halfOpen', now);
