@@ -109,6 +109,13 @@ describe('common trouble', () => {
     expect(await outcomes(count)).toEqual([200]);
   });
 
+  it('is not overruled by a thread that has only called one Pod', async () => {
+    const { upstream, outcomes } = await start(many(4, 500), { outliers });
+    await outcomes(8);
+    upstream.selector?.eject({ endpoint: upstream.readyServers[0] ?? '', ms: 30_000, times: 1, reason: '' });
+    expect(upstream.usable).toHaveLength(4);
+  });
+
   it('does not delay the ejection of a dead zone', async () => {
     const { received, outcomes } = await start([500, 500, 500, 200, 200, 200], { outliers });
     await outcomes(60);
@@ -224,6 +231,15 @@ describe('a circuit breaker', () => {
     expect(await outcomes(5)).toEqual([outcome]);
   });
 
+  it('stops waiting for the successor of a Pod that failed its last requests before it left', async () => {
+    const { setReady, outcomes } = await start([500, 200], { breaker });
+    setReady(0);
+    expect(await outcomes(5)).toEqual([500, 'CircuitOpen']);
+    setReady();
+    setReady(1);
+    expect(await outcomes(5)).toEqual([200]);
+  });
+
   it('stops waiting when a Pod passes its check again, but not when one leaves', async () => {
     const { setUnhealthy, setReady, outcomes } = await start([200, 200], { breaker, health });
     setUnhealthy(0, 1);
@@ -283,6 +299,22 @@ describe('`leastRequest`', () => {
     expect(takenOf(8)).toBe(2);
     clock.advance(400);
     expect(takenOf(8)).toBe(8);
+  });
+
+  it('avoids a slow Pod while all Pods are in their slow start, as after a rollout', async () => {
+    const { ask, send, setReady, clock, runUntil, received } = await start([200, 'hangs', 200, 200], {
+      selection,
+      slowStart: 1000,
+    });
+    setReady(0);
+    await ask();
+    setReady(1, 2, 3);
+    clock.advance(600);
+    for (let count = 2; count <= 13; count++) {
+      const sent = send();
+      await runUntil(() => received.length === count && (received.at(-1) === 1 || sent.over));
+    }
+    expect(received.filter((pod) => pod === 1)).toHaveLength(1);
   });
 });
 

@@ -30,8 +30,8 @@ export interface BalancerOptions<T = BalancerTarget> {
   readonly position: number;
   /** The requests of this thread in progress at a target, for `leastRequest`. */
   readonly activeAt?: (target: T) => number;
-  /** For `leastRequest`: the target's low load is no sign of spare capacity, so it takes no other target's turn. */
-  readonly isLimitedToTurn?: (target: T) => boolean;
+  /** For `leastRequest`: false if the lower load of `rival` is no sign that it can take the turn of `owner`. */
+  readonly mayTakeTurn?: (rival: T, owner: T) => boolean;
 }
 
 export type BalancerPolicy = keyof typeof balancers;
@@ -154,15 +154,15 @@ function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], opt
   return {
     pick(request, choice) {
       const passed = choice?.passed;
-      let best = turns.pick(request, choice);
-      if (best !== null && passed?.has(best) === true) best = null;
+      const owner = turns.pick(request, choice);
+      let best = owner !== null && passed?.has(owner) === true ? null : owner;
       let lowest = best === null ? Number.POSITIVE_INFINITY : loadOf(best);
       const start = Math.floor(options.random() * rivals.length);
       for (let i = 0; lowest > 0 && i < Math.min(rivals.length, maxCompared); i++) {
         const rival = rivals[(start + i) % rivals.length] as T;
         const load = loadOf(rival);
         if (load >= lowest || passed?.has(rival) === true) continue;
-        if (options.isLimitedToTurn?.(rival) === true) {
+        if (owner !== null && options.mayTakeTurn?.(rival, owner) === false) {
           best ??= rival;
           continue;
         }

@@ -190,7 +190,10 @@ export class Selector implements Balancer<Target> {
       this.outliers.succeeded(endpoint, spec, this.deps.now());
   }
 
-  /** Also for ejections by other threads. False if the endpoint is already ejected, or the pool needs it. */
+  /**
+   * Also for ejections by other threads, which may have called too few servers to see that the trouble is common. False if
+   * the endpoint is already ejected, is not at fault, or is needed by the pool.
+   */
   eject(ejection: Ejection): boolean {
     const { endpoint } = ejection;
     const { content, awaited } = this.members;
@@ -198,6 +201,10 @@ export class Selector implements Balancer<Target> {
     this.followEjections();
     const target = this.usable.find(({ pools }) => pools.some((pool) => pool.endpoint === endpoint));
     if (content.outliers === undefined || target === undefined || this.outliers.isEjected(endpoint, now)) return false;
+    if (this.isTroubleCommon(endpoint)) {
+      this.outliers.excuse(endpoint);
+      return false;
+    }
     const allowed = Math.max(1, Math.floor((this.eligibleCount * content.outliers.maxPercent) / 100));
     const needed = this.usable.length === 1 || this.eligibleCount - this.usable.length >= allowed;
     if (target.pools.length === 1 && needed) return false;
@@ -211,7 +218,6 @@ export class Selector implements Balancer<Target> {
     const spec = this.members.content.outliers;
     const due = spec === undefined ? null : this.outliers.failed(endpoint, kind, { spec, now: this.deps.now() });
     if (due === null) return;
-    if (this.isTroubleCommon(endpoint)) return this.outliers.excuse(endpoint);
     const ejection = { ...due, hangs };
     if (this.eject(ejection)) this.deps.onEjected?.(this.name, ejection);
   }
@@ -225,11 +231,14 @@ export class Selector implements Balancer<Target> {
     this.failureRuns.set(endpoint, (this.failureRuns.get(endpoint) ?? 0) + 1);
   }
 
-  /** A server that fails at once, or that is in its slow start, has few requests in progress but cannot take more. */
-  private isLimitedToTurn(target: Target): boolean {
-    if (this.slowStartShare(target) < 1) return true;
+  /**
+   * A server that fails at once, or that is in its slow start, has few requests in progress but cannot take more. Servers
+   * in their slow start still relieve each other, because after a rollout there are no other servers.
+   */
+  private mayTakeTurn(rival: Target, owner: Target): boolean {
+    if (this.slowStartShare(rival) < 1 && this.slowStartShare(owner) >= 1) return false;
     const runs = this.failureRuns;
-    return runs !== null && target.pools.every(({ endpoint }) => (runs.get(endpoint) ?? 0) >= failuresUntilLimited);
+    return runs === null || rival.pools.some(({ endpoint }) => (runs.get(endpoint) ?? 0) < failuresUntilLimited);
   }
 
   /** A server that is back from an ejection gets one request at a time. A server in slow start gets a growing share. */
@@ -292,7 +301,7 @@ export class Selector implements Balancer<Target> {
       random: () => this.deps.random(),
       position,
       activeAt: (target: Target) => this.activeAt(target),
-      isLimitedToTurn: (target: Target) => this.isLimitedToTurn(target),
+      mayTakeTurn: (rival: Target, owner: Target) => this.mayTakeTurn(rival, owner),
     };
     const { policy, key } = members.content.selection ?? { policy: members.content.balancer, key: [] };
     if (policy === 'moduloHash') return createModuloHash(usable, key, createBalancer('roundRobin', usable, options));
