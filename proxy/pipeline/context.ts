@@ -234,10 +234,10 @@ export class Context extends SharedStateAccessors implements RequestContext {
     (this.shared.doneHooks ??= []).push(fn);
   }
 
-  keepBody(request: PipelineRequest): void {
+  keepBody(request: PipelineRequest, maxBytes?: number): void {
     const { body } = request;
     if (body === null || this.closed) return;
-    const kept = repeatable(body);
+    const kept = repeatable(body, maxBytes);
     if (kept === body) return;
     request.body = kept;
     (this.keptBodies ??= []).push(kept);

@@ -231,8 +231,8 @@ export interface RequestContext extends SlotValues {
    * returns the same token and replaces the listener, if one is passed. `R` names the results that it may complete with.
    */
   defer<R extends string = string>(listener?: AbortListener): Deferred<R>;
-  /** Call before sending `request`. A small body can then be sent again until the pipeline has finished. */
-  keepBody(request: PipelineRequest): void;
+  /** Call before sending `request`. A body of up to `maxBytes` (64 KiB) can then be sent again until the pipeline has finished. */
+  keepBody(request: PipelineRequest, maxBytes?: number): void;
   /** Forwards an upstream's interim response to the client. */
   inform(status: number, headers: HeaderList): void;
 }

@@ -4,6 +4,7 @@ import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { PushBody } from '#test/support/harness/upstream-call.ts';
 import { dataBuilder } from '#proxy/filters/data-builder/filter.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 
 /** Runs a template while the bodies of request and response have not arrived. */
 function start(template: string, { type = 'text/csv', length = -1 } = {}) {
@@ -38,6 +39,19 @@ describe('a body that a template does not get to', () => {
       const { run, req, resp } = start(template, { length });
       expect([length, run.result, req.sink, resp.sink]).toEqual([length, '', null, null]);
     }
+  });
+
+  it.each([
+    [200_000, true],
+    [5 << 20, false],
+  ])('can be sent again if a template could have read it: %i bytes', (size, isRepeatable) => {
+    const { run, req } = start('{{ if false }}{{ .req.Body }}{{ end }}');
+    const { request } = run.ctx;
+    if (request === null || request.body === null) throw new Error('the request has no body');
+    const body = repeatable(request.body);
+    body.copy().start({ chunk() {}, end() {}, error() {} });
+    deliver(req, 'x'.repeat(size));
+    expect(body.repeatable).toBe(isRepeatable);
   });
 
   it.each(['text/event-stream', 'application/grpc', 'application/x-ndjson'])('is not measured if it is %s', (type) => {

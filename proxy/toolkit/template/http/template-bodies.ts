@@ -129,8 +129,17 @@ function readAndUse<R extends string>(ctx: RequestContext, wanted: readonly Want
       const needed = wanted.map((one) => (one.message.headers === thrown.headers ? { ...one, isLazy: false } : one));
       return readAndUse(ctx, needed, use);
     }
+    keepUnreadRequests(ctx, wanted);
     if (typeof result === 'string') token.complete(result);
   });
+}
+
+/** Retries and later filters can use a request body that a template has read, so they also can if a condition has skipped it. */
+function keepUnreadRequests(ctx: RequestContext, wanted: readonly Wanted[]): void {
+  for (const { message, isLazy } of wanted) {
+    if (isLazy && !('status' in message) && (message.body?.length ?? 0) <= maxWholeBody)
+      ctx.keepBody(message, maxWholeBody);
+  }
 }
 
 /** Reads the bodies sequentially, because most are already in memory. */
