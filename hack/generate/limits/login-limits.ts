@@ -69,7 +69,7 @@ export const loginRows = [
   [
     'wait of a valid session for its token refresh',
     `${time(patienceMs.forwardedTokens)} for tokens that servers get. Otherwise ${time(patienceMs.validTokens)}, or ${time(patienceMs.expiredTokens)} if only \`sessionDuration\` keeps it valid`,
-    'none',
+    "at most half of an HTTPRoute's `timeouts.request`",
     'the request passes with the former tokens or claims',
   ],
   [

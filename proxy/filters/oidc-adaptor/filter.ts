@@ -20,6 +20,7 @@ import {
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
 import { pipelineOfFilter } from '#proxy/pipeline/login-state.ts';
+import { routeTimeoutSlot } from '#proxy/pipeline/route-timeout.ts';
 import { dropOtherSpellings } from '#proxy/protocols/exchange/copies.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { ClaimHeaders, type ClaimLine } from '#proxy/toolkit/credentials/claim-headers.ts';
@@ -204,7 +205,9 @@ class OidcAdaptor implements FilterInstance<Result> {
       if (newCookies.length > 0 && logouts?.has(login) !== true) site.setCookies(headers, newCookies, origin);
     });
     let session = former;
-    const userInfoDeadline = scope.now() + patienceMs.validTokens;
+    // The route's timeout includes this wait, so half of that time is left to the backend.
+    const latest = scope.now() + ctx.get(routeTimeoutSlot) / 2;
+    const deadlines = { tokens: latest, userInfo: Math.min(latest, scope.now() + patienceMs.validTokens) };
     // An outcome may have waited so long for the browser that it needs a refresh itself, and may then lack UserInfo.
     for (let round = 0; round < 3; round++) {
       const kind = dueRefreshOf(session);
@@ -212,7 +215,7 @@ class OidcAdaptor implements FilterInstance<Result> {
       const { outcome: running, waitEnded } = this.refreshes.of(session, kind);
       // The response may still carry the cookies if this request stops waiting for them.
       void running.then((result) => (newCookies = typeof result === 'object' ? result.cookies : newCookies));
-      const ownWait = kind === 'userInfo' ? [pause(scope, Math.max(0, userInfoDeadline - scope.now()))] : [];
+      const ownWait = deadlines[kind] === Infinity ? [] : [pause(scope, Math.max(0, deadlines[kind] - scope.now()))];
       const early = await Promise.race([running, waitEnded, ...ownWait]);
       const outcome = early ?? (Date.now() < session.until ? 'unavailable' : await running);
       if (typeof outcome === 'object') session = outcome.session;

@@ -5,6 +5,7 @@ import { contain } from '#proxy/common/process/contain.ts';
 import { LimitedBody, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import { routeTimeoutSlot } from '#proxy/pipeline/route-timeout.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { readTimeout } from '#proxy/protocols/exchange/grpc.ts';
@@ -53,6 +54,7 @@ export function startGrpcDeadline(run: LimitedRequest, request: PipelineRequest)
  */
 export function startRouteTimeout(run: LimitedRequest, ms: number): NodeJS.Timeout | undefined {
   if (ms === 0) return undefined;
+  run.ctx?.set(routeTimeoutSlot, ms);
   const expire = (): void => endEarly(run, new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
   return startTimer(() => contain({ work: 'request' }, expire), ms);
 }
