@@ -4,7 +4,7 @@
 // `jumpIf` may lead a refused request to a server.
 
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
-import type { PublicPathUse } from '#proxy/common/contract/logins/later-rules.ts';
+import { isAlwaysPublic, type PublicPathUse } from '#proxy/common/contract/logins/later-rules.ts';
 import { compilePublicPaths } from '#proxy/common/contract/logins/public-paths.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { pause } from '#proxy/common/process/clock.ts';
@@ -139,7 +139,7 @@ class OidcAdaptor implements FilterInstance<Result> {
     const answer = answerIn(targetAt(this.site.callbackPath, ctx, request));
     if (answer !== null && this.flow.isOwnCallback(ctx, answer))
       return this.flow.finish(ctx, answer, user?.session ?? null);
-    const use = this.publicPathUse(ctx, links);
+    const use = this.publicPathUse(ctx, request, links);
     if (use === 'public') return this.passAsPublic(ctx);
     ctx.login.revokeWaiver(this.scope.id);
     if (user !== null && dueRefreshOf(user.session) === null) return this.pass(ctx, request, user);
@@ -157,10 +157,11 @@ class OidcAdaptor implements FilterInstance<Result> {
   }
 
   /** Null if the request does not ask for a public path. */
-  private publicPathUse(ctx: RequestContext, links: LoginLinks | undefined): PublicPathUse | null {
+  private publicPathUse(ctx: RequestContext, request: PipelineRequest, links?: LoginLinks): PublicPathUse | null {
     if (!this.isPublic(ctx.sentTarget, ctx.sentAuthority)) return null;
+    if (links === undefined || isAlwaysPublic(request)) return 'public';
     // With the claims of an earlier filter, the request can pass later rules without this login.
-    return links === undefined || ctx.verifiedClaims !== null ? 'public' : ctx.login.publicPathUse(links.stage);
+    return ctx.verifiedClaims !== null ? 'public' : ctx.login.publicPathUse(links.stage);
   }
 
   private removeOwnFields(ctx: RequestContext, request: PipelineRequest): void {

@@ -2,6 +2,7 @@
 
 import {
   type FilterLookup,
+  isAlwaysPublic,
   outlookOf,
   type PublicPathUse,
   publicPathUse,
@@ -46,7 +47,8 @@ export function loginsOf(units: Units, { outer, owner, inner }: Route, head?: Re
       const isListed = head !== undefined && compilePublicPaths(publicPaths)(head.target, head.authority);
       if (head === undefined ? publicPaths.length > 0 : isListed) {
         const use = publicPathUse({ name, outlook: outlookOf(flow, filterOf, node) }, stages);
-        logins.push({ pipeline: name, filter: node.filter, publicPaths, use: mayHaveClaims ? 'public' : use });
+        const counts = mayHaveClaims || (head !== undefined && isAlwaysPublic(head));
+        logins.push({ pipeline: name, filter: node.filter, publicPaths, use: counts ? 'public' : use });
       }
       mayHaveClaims ||= verifiesClaims && !(isListed && logins.at(-1)?.use === 'public');
     }

@@ -80,6 +80,7 @@ function pipelineAt(level: number, { name, login, hasBearer, isInBranch, hasMock
         claimHeaders: { 'X-Client': 'sub' },
       });
     if (hasMock) filters.push({ name: 'mock', kind: 'Mock', rules: [{ match: { path: '/all/health' }, code: 204 }] });
+    filters.push({ name: 'cors', kind: 'CORSAdaptor', allowedOrigins: ['*'], allowedMethods: ['GET', 'PUT'] });
   }
   for (const { group } of rules.filter((rule) => rule.level === level))
     filters.push({ name: group, kind: 'Validator', claims: { groups: { values: [group] } } });
@@ -203,4 +204,7 @@ it.each(routes)('admits exactly the right clients on %j', async (route) => {
     if (isPublic) expect((await ask(path)).body).toEqual((await ask(path)).body);
   }
   if (route.hasMock) expect((await ask('/all/health')).status).toBe(204);
+  // Browsers send a preflight without cookies, even for members.
+  const preflight = get('/here', host, 'Origin: https://page.test', 'Access-Control-Request-Method: PUT');
+  expect((await world.ask(port, preflight.replace('GET', 'OPTIONS'))).status).toBe(204);
 });

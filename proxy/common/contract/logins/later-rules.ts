@@ -91,6 +91,11 @@ export interface RouteStage {
  */
 export type PublicPathUse = 'public' | 'optional' | 'ignored';
 
+/** A CORS preflight has no session, even that of a member, and a filter before the rule may answer it. */
+export function isAlwaysPublic(request: { method: string; headers: { has(name: string): boolean } }): boolean {
+  return request.method === 'OPTIONS' && request.headers.has('access-control-request-method');
+}
+
 /** `login` has the name of the login's pipeline, and the outlook after the login. */
 export function publicPathUse(login: Omit<RouteStage, 'mode'>, stages: readonly RouteStage[]): PublicPathUse {
   const first = stages.findIndex(({ name }) => name === login.name);
