@@ -169,7 +169,7 @@ export const oidcAdaptorSchema = defineFilterSchema({
     return {
       userHeaders: userHeadersOf(fields),
       verifiesClaims: true,
-      hasOwnClaimNames: fields.discovery === undefined,
+      hasOwnClaimNames: fields.discovery === undefined && fields.scopes?.includes('openid') !== true,
       bearer: fields.bearer,
       publicPaths: publicPathsOf(fields.publicPaths),
       callback: fields.redirectURI,
