@@ -13,6 +13,8 @@ export interface PlacedFilter extends Placement {
   /** What the caller attributes a warning to: the name of the filter, or the object that has it. */
   readonly owner: string;
   readonly verifiesClaims?: boolean | undefined;
+  /** The filter is known to add no request header. */
+  readonly addsNoHeaders?: boolean;
 }
 
 export interface WrongOrder {
@@ -46,6 +48,7 @@ export function placedFilters(flow: FlowContent, filters: Filters, object?: stri
       title: object === undefined ? `${schema.kind} ${name}` : `the ${schema.kind} of ${object}`,
       owner: object ?? name,
       verifiesClaims: schema.authentication?.(spec).verifiesClaims,
+      addsNoHeaders: schema.role === 'responder' || (schema.role === 'guard' && schema.identifies !== true),
     };
   });
 }
@@ -57,10 +60,25 @@ export function* wrongOrders(filters: readonly PlacedFilter[]): Generator<WrongO
     const message = `${cors.title} runs after ${first.title}, which refuses preflights and other requests without credentials before CORS applies; handle CORS first`;
     yield { filter: cors, other: first, message };
   }
+  yield* droppedHeaders(filters);
   const other = filters.find(({ verifiesClaims }) => verifiesClaims);
   if (other === undefined) return;
   for (const filter of filters.slice(0, filters.indexOf(other))) {
     const message = `${filter.title} finds no claims, because ${other.title} only verifies them later; swap the two`;
     if (filter.readsClaims) yield { filter, other, message };
+  }
+}
+
+/** Removing the client's copy of a header is deliberate if a later filter may set that header again. */
+function* droppedHeaders(filters: readonly PlacedFilter[]): Generator<WrongOrder> {
+  let other: PlacedFilter | undefined;
+  for (const filter of filters) {
+    const dropped = other?.dropsHeaders?.map((name) => name.toLowerCase());
+    const name = filter.needsHeaders?.find((needed) => dropped?.includes(needed.toLowerCase()));
+    if (other !== undefined && name !== undefined) {
+      const message = `${filter.title} never finds the header ${name}, because ${other.title} has removed it; swap the two`;
+      yield { filter, other, message };
+    }
+    if (filter.addsNoHeaders !== true) other = filter;
   }
 }

@@ -21,6 +21,13 @@ const catalogue: Record<string, object> = {
   cache: { kind: 'Cache' },
   request: { kind: 'RequestAdaptor', header: { del: ['A'] } },
   user: { kind: 'RequestAdaptor', template: 'header: { set: { A: "{{ .claims.sub }}" } }' },
+  hide: { kind: 'RequestAdaptor', header: { del: ['authorization', 'X-From-Cdn'] } },
+  host: { kind: 'RequestAdaptor', header: { set: { Host: 'b.test' } } },
+  keeping: { kind: 'Proxy', pools: [{ servers: [{ url: 'http://a.test', keepHost: true }] }] },
+  same: { kind: 'Proxy', pools: [{ servers: [{ url: 'https://b.test' }] }] },
+  address: { kind: 'Proxy', pools: [{ servers: [{ url: 'http://[::1]:81' }] }] },
+  moved: { kind: 'RedirectorV2', path: { type: 'ReplacePrefixMatch', replacePrefixMatch: '/b' } },
+  rules: { kind: 'Rewriter', steps: [{ when: [{ value: '$args' }], do: [{ result: 'result0' }] }] },
   response: { kind: 'ResponseAdaptor', header: { del: ['A'] } },
   final: { kind: 'ResponseAdaptor', finalHeader: { del: ['A'] } },
   choose: { kind: 'ResultBuilder', template: '{{ if .req.Host }}result0{{ end }}' },
@@ -65,6 +72,9 @@ describe('the filters of one pipeline', () => {
     ['token cors proxy', 'preflights'],
     ['limit token proxy', 'finds no claims'],
     ['user token proxy', 'finds no claims'],
+    ['hide cors token proxy', 'never finds the header Authorization'],
+    ['hide cdn proxy', 'never finds the header X-From-Cdn'],
+    ['host proxy', '`keepHost: true`'],
     [`{ filter: join }, ${step}`, 'before any node has filled it'],
   ])('get a warning in %s', (text, says) => {
     expect(warnings(named('Pipeline', 'a', pipeline(text)))).toEqual(misplaced('Pipeline', says));
@@ -79,11 +89,23 @@ describe('the filters of one pipeline', () => {
     `${step}, { filter: join }, { filter: response }`,
     'proxy choose sorry',
     'proxy thanks',
+    'token hide proxy',
+    'hide user cdn proxy',
+    'host keeping',
+    'host address',
+    'host same',
     'check proxy',
     'proxy request other',
     'final cdn cors token limit user proxy response',
   ])('get none in %s', (text) => {
     expect(warnings(named('Pipeline', 'a', pipeline(text)))).toEqual([]);
+  });
+
+  it.each(['choose', 'rules'])('get a warning if the jump of %s names another result than the filter', (name) => {
+    const jumping = (jumpIf: string) =>
+      warnings(named('Pipeline', 'a', pipeline(`{ filter: ${name}, jumpIf: { ${jumpIf} } }, { filter: proxy }`)));
+    expect(jumping('result1: proxy')).toEqual([expect.stringMatching(/^SuspiciousValue .*result1.*result0/)]);
+    expect(jumping('result0: proxy, result1: proxy')).toEqual([]);
   });
 
   it('are judged by their side of a GlobalFilter', () => {
@@ -149,6 +171,7 @@ describe('the pipelines of one route', () => {
   it.each([
     [['token', 'cors'], 'preflights'],
     [['limit', 'token'], 'no claims'],
+    [['hide', 'token'], 'never finds the header'],
     [['response'], '`finalHeader`'],
     [['sorry'], 'ErrorPages'],
     [['devices'], 'MQTT'],
@@ -172,6 +195,16 @@ describe('the pipelines of one route', () => {
     expect(server('token', 'cors limit proxy', ['PUT'])).toEqual([]);
     expect(server('cors', 'limit proxy')).toEqual(misplaced('HTTPServer', 'verifies a token'));
     expect(server('{ filter: token }, { filter: END }', 'proxy')).toEqual(misplaced('HTTPServer', 'stop at END'));
+  });
+
+  it('need a prefix in order to replace it', () => {
+    const redirect = (path: object) =>
+      warnings(
+        named('Pipeline', 'a', pipeline('moved')),
+        named('HTTPServer', 'a', { port: 80, rules: [{ paths: [{ ...path, backend: 'a' }] }] }),
+      );
+    expect(redirect({ pathRegexp: '^/a' })).toEqual(misplaced('HTTPServer', '`pathPrefix`'));
+    expect(redirect({ pathPrefix: '/a' })).toEqual([]);
   });
 
   it('must fill the namespace of a call', () => {

@@ -3,7 +3,9 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { allNodes } from '#proxy/common/contract/units/flow.ts';
-import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
+import { ipVersion } from '#proxy/common/primitives/net/ip.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
+import { type Mapping, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import type { Place } from '../engine/inputs.ts';
 import { placedFilters, placementOf, wrongOrders } from './filter-order.ts';
@@ -30,6 +32,7 @@ export function misplacedFilters(pipeline: WrittenPipeline, { object, path }: Pl
   if (nodes.length > maxNodes) return [];
   const found = [
     ...Array.from(wrongOrders(placedFilters(flow, filters)), ({ filter, message }): Warning => [filter.owner, message]),
+    ...unsentHosts(flow, filters),
     ...(stage === 'after' ? afterCall(null, flow, filters, nodes) : [...withoutInput(pipeline)]),
     ...[flow, ...flow.flatMap(({ parallel }) => parallel?.branches ?? [])].flatMap((list: FlowContent) =>
       list.flatMap((node, index) =>
@@ -44,7 +47,7 @@ export function misplacedFilters(pipeline: WrittenPipeline, { object, path }: Pl
       const [, message] = found.find(([filter]) => filter === name) ?? [];
       return message === undefined ? [] : diagnostic('FilterMisplaced', object, `${path}.filters[${index}]`, message);
     }),
-    ...Array.from(addedSlashes(nodes, filters), ([name, message]) =>
+    ...[...addedSlashes(nodes, filters), ...missedJumps(nodes, filters)].map(([name, message]) =>
       diagnostic('SuspiciousValue', object, `${path}.filters[${names.indexOf(name)}]`, message),
     ),
   ];
@@ -109,6 +112,37 @@ function mayReadRequest(filter: KnownFilter | undefined): boolean {
   return role === 'forwarder' || poolsOf(filter).length > 0 || isOn(filter.spec['template']);
 }
 
+/** Finds a new `Host` that the next call replaces. A server that is written as a name gets that name by default. */
+function* unsentHosts(flow: FlowContent, filters: Filters): Generator<Warning> {
+  const path = Array.from(successPath(flow));
+  const setter = path.find(({ filter }) => placementOf(filters.get(filter)).newHost);
+  if (setter === undefined) return;
+  const later = path.slice(path.indexOf(setter) + 1).filter(({ namespace }) => namespace === setter.namespace);
+  const call = later.find((node) => isCall(node, filters));
+  // The user's own code and templates may read the host, and a jump may lead to another call.
+  if (call === undefined || later.slice(0, later.indexOf(call)).some((node) => mayUseHost(node, filters))) return;
+  const pools = poolsOf(filters.get(call.filter));
+  const { newHost = '' } = placementOf(filters.get(setter.filter));
+  if (pools.length > 0 && pools.every((pool) => replacesHost(pool, newHost)))
+    yield [
+      setter.filter,
+      `${setter.filter} sets a host that no server gets, because ${call.filter} sends the name in each server's URL; give those servers \`keepHost: true\``,
+    ];
+}
+
+function mayUseHost({ filter, jumpIf }: Node, filters: Filters): boolean {
+  return Object.keys(jumpIf).length > 0 || mayReadRequest(filters.get(filter));
+}
+
+function replacesHost({ servers, setUpstreamHost, service, serviceName }: Mapping, host: string): boolean {
+  const sendsAnother = ({ url, keepHost }: Mapping): boolean => {
+    const own = URL.parse(textOf(url));
+    if (own === null || keepHost === true || [own.host, own.hostname].includes(host.toLowerCase())) return false;
+    return setUpstreamHost === true || ipVersion(unbracketed(own.hostname)) === 0;
+  };
+  return isOn(servers) && !isOn(service ?? serviceName) && mappingsIn(servers).every(sendsAnother);
+}
+
 /** Finds the filters that run before the response or the request on which they work. */
 function* withoutInput({ flow, filters, stage }: WrittenPipeline): Generator<Warning> {
   const nodes: FlowContent = allNodes(flow);
@@ -155,6 +189,20 @@ export function unfilledNamespaces(flow: FlowContent, filters: Filters): string[
   return [...Map.groupBy<string, Node>(allNodes(flow), ({ namespace }) => namespace)].flatMap(([namespace, [first]]) =>
     namespace !== 'DEFAULT' && first !== undefined && isCall(first, filters) && flow.includes(first) ? namespace : [],
   );
+}
+
+/** Finds a jump for a result that the filter never gives, while a result that it does give has no jump. */
+function* missedJumps(nodes: FlowContent, filters: Filters): Generator<Warning> {
+  for (const { filter, jumpIf } of nodes) {
+    const { namedResults = [] } = placementOf(filters.get(filter));
+    const unhandled = namedResults.find((result) => !Object.hasOwn(jumpIf, result));
+    const idle = Object.keys(jumpIf).find((result) => /^result\d$/.test(result) && !namedResults.includes(result));
+    if (unhandled !== undefined && idle !== undefined)
+      yield [
+        filter,
+        `\`jumpIf\` names ${idle}, but ${filter} gives ${unhandled}, which ends the flow; use the same result in both`,
+      ];
+  }
 }
 
 /**

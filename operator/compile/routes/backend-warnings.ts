@@ -6,6 +6,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { RequestSelector } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { HttpServerSpec, PathSpec } from '#operator/resources/http-server/http-server.ts';
 import { facts, keepsPath, knownFilters, mayRespond, walkFlow } from '../pipelines/flow-walk.ts';
@@ -29,6 +30,7 @@ interface Traits {
   readonly keepsPath: boolean;
   /** Whether one of its filters needs something of the route. Only such routes are checked for their order. */
   readonly dependsOnRoute: boolean;
+  readonly needsPrefix: boolean;
   readonly groups: readonly GroupUse[];
   /** Filters that only act on some requests, and see them as the route passes them on. */
   readonly limits: readonly { readonly title: string; readonly selectors: readonly Selector[] }[];
@@ -62,9 +64,12 @@ function traitsOf(content: PipelineContent): Traits {
     dependsOnRoute:
       unfilledNamespaces(content.flow, filters).length > 0 ||
       visits.some(({ filter }) => {
-        const { preflights, readsClaims } = placementOf(filter);
-        return preflights === 'answers' || readsClaims === true || filter?.schema.forPackets === true;
+        const { preflights, readsClaims, dropsHeaders } = placementOf(filter);
+        return (
+          preflights === 'answers' || readsClaims === true || isOn(dropsHeaders) || filter?.schema.forPackets === true
+        );
       }),
+    needsPrefix: visits.some(({ filter }) => placementOf(filter).needsPrefix),
     groups: groupsUsedBy(content),
     limits,
   };
@@ -120,7 +125,16 @@ function serverOrderWarnings(
   for (const [name, { at, paths }] of usesOf(spec)) {
     if (found.length >= maxFindings) break;
     const backend = `Pipeline/${object.namespace}/${name}`;
-    if (![...global, ...read.get(traitsCell, backend)].some(({ dependsOnRoute }) => dependsOnRoute)) continue;
+    const traits = read.get(traitsCell, backend);
+    if (
+      traits[0]?.needsPrefix &&
+      spec.routerKind !== 'RadixTree' &&
+      paths.every(({ pathPrefix }) => pathPrefix === '')
+    ) {
+      const message = `\`ReplacePrefixMatch\` in Pipeline ${object.namespace}/${name} changes no path, because this route has no prefix; match by \`pathPrefix\`, or use a Redirector`;
+      found.push(diagnostic('FilterMisplaced', object, at, message));
+    }
+    if (![...global, ...traits].some(({ dependsOnRoute }) => dependsOnRoute)) continue;
     const skipsPreflights = paths.every(({ methods }) => methods.length > 0 && !methods.includes('OPTIONS'));
     const own = orderWarnings(read, { before, backend, skipsPreflights, isComplete }, { object, path: at });
     found.push(...own.filter(({ message }) => !found.some((known) => known.message === message)));

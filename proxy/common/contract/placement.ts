@@ -12,6 +12,16 @@ export interface Placement {
   readonly preflights?: 'answers' | 'refuses' | false;
   /** The filter needs the claims that an earlier filter has verified. */
   readonly readsClaims?: boolean;
+  /** The filter refuses every request that lacks one of these headers. */
+  readonly needsHeaders?: readonly string[];
+  /** No request has these headers after the filter. */
+  readonly dropsHeaders?: readonly string[];
+  /** The `Host` that the filter sets, which not every pool sends. */
+  readonly newHost?: string;
+  /** The filter replaces the route's `pathPrefix`. */
+  readonly needsPrefix?: boolean;
+  /** Those of `result0` to `result9` that the filter's fields name. Unset if the filter may compute one. */
+  readonly namedResults?: readonly string[] | undefined;
   /** The only MQTT packets on which the filter acts. */
   readonly packetType?: 'Connect' | 'Publish';
 }

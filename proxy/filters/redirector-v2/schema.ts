@@ -46,6 +46,7 @@ export const redirectorV2Schema = defineFilterSchema({
   results: ['redirected'],
   answers: ['redirected'],
   role: 'responder',
+  placement: ({ path: change }) => ({ needsPrefix: change?.type === 'ReplacePrefixMatch' }),
   neverPasses: ({ always }) => always === true,
   // A redirect that changes nothing but the scheme refuses plain HTTP.
   refusals: ({ scheme, hostname, path }) => (scheme === 'https' && !hostname && path === undefined ? [scheme] : []),

@@ -1,6 +1,7 @@
 // Fields of the RequestAdaptor filter, which changes requests before they reach a server.
 
 import { z } from 'zod';
+import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { each, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -116,7 +117,17 @@ export const requestAdaptorSchema = defineFilterSchema({
   spec,
   results: ['decompressFailed', 'compressFailed', 'signFailed', 'buildErr'],
   role: 'adaptor',
-  placement: (fields) => ({ ...beforeCall(), ...readsClaims(fields) }),
+  placement(fields) {
+    const { host, header, template } = fields;
+    const written = Object.keys({ ...header?.set, ...header?.add }).map((name) => name.toLowerCase());
+    return {
+      ...beforeCall(),
+      ...readsClaims(fields),
+      // A template may replace `header`.
+      dropsHeaders: template ? [] : (header?.del ?? []).filter((name) => !written.includes(name.toLowerCase())),
+      newHost: host || textOf(Object.entries({ ...header?.set }).find(([name]) => /^host$/i.test(name))?.[1]),
+    };
+  },
   printsRequestHeaders: true,
   changesPath: ({ method, path, template }) => Boolean(method) || path !== undefined || Boolean(template),
   removedHeaders: ({ header }) => [...(header?.del ?? []), ...Object.keys(header?.set ?? {})],

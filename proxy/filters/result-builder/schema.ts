@@ -19,7 +19,10 @@ export const resultBuilderSchema = defineFilterSchema({
   spec: z.strictObject(templateFields),
   results: ['unknown', 'buildErr', ...builtResults],
   role: 'adaptor',
-  placement: readsClaims,
+  placement: ({ template = '', ...delimiters }) => ({
+    ...readsClaims({ template, ...delimiters }),
+    namedResults: /result(?!\d)/.test(template) ? undefined : (template.match(/result\d/g) ?? []),
+  }),
   access: each(noDirection, 'template', 'leftDelim', 'rightDelim'),
   status: 'stable',
   untrusted: 'yes',

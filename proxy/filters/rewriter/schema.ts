@@ -187,6 +187,7 @@ export const rewriterSchema = defineFilterSchema({
   results: ['responded', 'rerouted', ...ownResults],
   answers: ['responded', 'rerouted'],
   decorates: 'reached',
+  placement: ({ steps }) => ({ namedResults: steps.flatMap((one) => one.do.flatMap(({ result }) => result || [])) }),
   refusals: ({ steps }) => steps.filter(refuses),
   refusedPaths({ steps }) {
     const isRewritten = steps.some((one) => one.do.some(({ path, target, set }) => path ?? target ?? set));

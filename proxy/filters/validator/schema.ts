@@ -59,7 +59,11 @@ export const validatorSchema = defineFilterSchema({
   placement: ({ jwt, oauth2, basicAuth, headers = {} }) => {
     // A load balancer may add other required headers to every request.
     const needsKey = Object.keys(headers).some((name) => /^authorization$|api-?key/i.test(name));
-    return { preflights: (needsKey || (jwt ?? oauth2 ?? basicAuth) !== undefined) && 'refuses' };
+    const readsAuthorization = (oauth2 ?? basicAuth) !== undefined || (jwt !== undefined && !jwt.cookieName);
+    return {
+      preflights: (needsKey || (jwt ?? oauth2 ?? basicAuth) !== undefined) && 'refuses',
+      needsHeaders: [...Object.keys(headers), ...(readsAuthorization ? ['Authorization'] : [])],
+    };
   },
   guesses: {
     jwt: 'jwt',
