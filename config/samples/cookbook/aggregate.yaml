@@ -54,4 +54,4 @@ spec:
         headers:
           Content-Type: [application/json]
         body: |
-          [{{.responses.users.Body}}, {{.responses.orders.Body}}, {{.responses.profile.Body}}]
+          [{{or .responses.users.Body "null"}}, {{or .responses.orders.Body "null"}}, {{or .responses.profile.Body "null"}}]

@@ -9,6 +9,7 @@ export default defineFilter({
     async handle(ctx) {
       // Slack reads `<…>` as a link or a mention.
       const text = String(ctx.data['message']).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+      // An uncaught failure of the call would count as a bug of this filter.
       const response = await fetch(url, {
         method: 'POST',
         headers: { 'Content-Type': 'application/json' },
@@ -16,10 +17,10 @@ export default defineFilter({
         // A wrong URL may redirect to a page that answers 200.
         redirect: 'manual',
         signal: AbortSignal.timeout(4000),
-      });
-      await response.body?.cancel();
-      ctx.tag(`the chat answered ${response.status}`);
-      return ctx.respond({ status: response.ok ? 204 : 502 });
+      }).catch(() => null);
+      await response?.body?.cancel();
+      ctx.tag(`the chat answered ${response?.status ?? 'nothing'}`);
+      return ctx.respond({ status: response?.ok === true ? 204 : 502 });
     },
   }),
 });
