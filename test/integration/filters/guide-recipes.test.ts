@@ -63,6 +63,7 @@ const world = await startWorld({
     'jwt.key': key,
     'flash-sale.wasm': read('config/samples/cookbook/wasm/flash-sale.wasm'),
     'order.yaml': recipe('guides/workflows', 'shop/order.yaml'),
+    'loyalty.yaml': recipe('guides/workflows', 'shop/loyalty.yaml'),
     'checkout.yaml': recipe('guides/workflows', 'shop/checkout.yaml'),
     'profile.yaml': recipe('guides/aggregation', 'shop/profile.yaml'),
     'adapt.yaml': recipe('guides/rewrites', 'CORSAdaptor'),
@@ -129,6 +130,11 @@ it('loops over an order whose lines are null', async () => {
   responses = { orders: [200, { id: 7, lines: null }] };
   const { status, body } = await send('GET', 'order', '/orders/7');
   expect({ status, body }).toEqual({ status: 200, body: '{"id":7,"lines":null}' });
+});
+
+it('serves a customer who has no points yet', async () => {
+  responses = { token: [200, { access_token: 't' }], customers: [200, { name: 'Cleo' }] };
+  expect(await send('GET', 'loyalty', '/cleo')).toMatchObject({ status: 200, body: '{"name":"Cleo"}' });
 });
 
 it('reports a declined payment although the item cannot be released', async () => {
