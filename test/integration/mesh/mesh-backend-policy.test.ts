@@ -30,3 +30,34 @@ it("retries by the policy of a Service, and gives up at the timeout of a route's
   expect([(await orders.call('stock')).status, calls]).toEqual([200, 3]);
   expect((await orders.call('stock', '/silent')).status).toBe(504);
 });
+
+it('ejects no instance for common trouble, and lets a new instance end the wait of the circuit breaker', async () => {
+  await using mesh = await startMesh(
+    asYaml([
+      ownManifest('ServiceMesh', 'default/shop', { services: [{ name: 'orders' }, { name: 'stock' }] }),
+      { apiVersion: 'v1', kind: 'Service', metadata: { name: 'stock' }, spec: { ports: [{ port: 80 }] } },
+      ownManifest('BackendPolicy', 'default/stock', {
+        targetRefs: [{ kind: 'Service', name: 'stock' }],
+        outlierDetection: {},
+        circuitBreaker: { slidingWindowSize: 30, minimumNumberOfCalls: 30, failureRateThreshold: 100 },
+      }),
+    ]),
+  );
+  let status = 500;
+  const start = (name: string) => mesh.instance('stock', { name, handler: (_, out) => out.writeHead(status).end() });
+  const instances = [await start('a'), await start('b')];
+  const orders = await mesh.instance('orders');
+  const responders = async (calls: number) => {
+    const names = new Set<string>();
+    for (let sent = 0; sent < calls; sent++) names.add((await orders.call('stock')).instance);
+    return [...names].toSorted();
+  };
+  await responders(20);
+  status = 200;
+  expect(await responders(4)).toEqual(['a', 'b']);
+
+  for (const instance of instances) await instance.stop();
+  expect(await responders(35)).toEqual(['']);
+  await start('c');
+  expect(await responders(4)).toEqual(['c']);
+});
