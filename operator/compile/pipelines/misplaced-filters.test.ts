@@ -28,6 +28,9 @@ const catalogue: Record<string, object> = {
   address: { kind: 'Proxy', pools: [{ servers: [{ url: 'http://[::1]:81' }] }] },
   moved: { kind: 'RedirectorV2', path: { type: 'ReplacePrefixMatch', replacePrefixMatch: '/b' } },
   rules: { kind: 'Rewriter', steps: [{ when: [{ value: '$args' }], do: [{ result: 'result0' }] }] },
+  store: { kind: 'DataBuilder', dataKey: 'user', template: 'name: ada' },
+  greet: { kind: 'ResponseBuilder', template: 'body: "{{ .data.user.name }} {{ .data.tenant }}"' },
+  misread: { kind: 'ResponseBuilder', template: 'body: "{{ .data.name }}"' },
   response: { kind: 'ResponseAdaptor', header: { del: ['A'] } },
   final: { kind: 'ResponseAdaptor', finalHeader: { del: ['A'] } },
   choose: { kind: 'ResultBuilder', template: '{{ if .req.Host }}result0{{ end }}' },
@@ -94,6 +97,8 @@ describe('the filters of one pipeline', () => {
     'host keeping',
     'host address',
     'host same',
+    'store greet',
+    'misread',
     'check proxy',
     'proxy request other',
     'final cdn cors token limit user proxy response',
@@ -106,6 +111,12 @@ describe('the filters of one pipeline', () => {
       warnings(named('Pipeline', 'a', pipeline(`{ filter: ${name}, jumpIf: { ${jumpIf} } }, { filter: proxy }`)));
     expect(jumping('result1: proxy')).toEqual([expect.stringMatching(/^SuspiciousValue .*result1.*result0/)]);
     expect(jumping('result0: proxy, result1: proxy')).toEqual([]);
+  });
+
+  it('get a warning if a template reads other data than was stored', () => {
+    expect(warnings(named('Pipeline', 'a', pipeline('store misread')))).toEqual([
+      expect.stringMatching(/^SuspiciousValue .*`.data.name`.*`.data.user`/),
+    ]);
   });
 
   it('are judged by their side of a GlobalFilter', () => {

@@ -47,8 +47,8 @@ export function misplacedFilters(pipeline: WrittenPipeline, { object, path }: Pl
       const [, message] = found.find(([filter]) => filter === name) ?? [];
       return message === undefined ? [] : diagnostic('FilterMisplaced', object, `${path}.filters[${index}]`, message);
     }),
-    ...[...addedSlashes(nodes, filters), ...missedJumps(nodes, filters)].map(([name, message]) =>
-      diagnostic('SuspiciousValue', object, `${path}.filters[${names.indexOf(name)}]`, message),
+    ...[...addedSlashes(nodes, filters), ...missedJumps(nodes, filters), ...missedData(nodes, filters)].map(
+      ([name, message]) => diagnostic('SuspiciousValue', object, `${path}.filters[${names.indexOf(name)}]`, message),
     ),
   ];
 }
@@ -203,6 +203,31 @@ function* missedJumps(nodes: FlowContent, filters: Filters): Generator<Warning> 
         `\`jumpIf\` names ${idle}, but ${filter} gives ${unhandled}, which ends the flow; use the same result in both`,
       ];
   }
+}
+
+/**
+ * Finds a template that reads data which no filter stores, while stored data is never read. Either alone may be
+ * deliberate, because the pipelines of a route share their data.
+ */
+function* missedData(nodes: FlowContent, filters: Filters): Generator<Warning> {
+  const stored = [...filters.values()].flatMap((filter) => placementOf(filter).dataKey ?? []);
+  // The user's own code may read and store any data.
+  if (stored.length === 0 || [...filters.values()].some(({ schema }) => schema.role === undefined)) return;
+  const texts = new Map([...filters].map(([name, { spec }]) => [name, textOf(spec['template'])]));
+  const read = new Set(dataNamesIn([...texts.values(), JSON.stringify(nodes)].join('\n')));
+  const unread = stored.find((key) => !read.has(key));
+  for (const [name, text] of unread === undefined ? [] : texts) {
+    const missing = dataNamesIn(text).find((key) => ![...stored, 'PIPELINE', 'mqtt'].includes(key));
+    if (missing !== undefined)
+      yield [
+        name,
+        `the template reads \`.data.${missing}\`, which no filter here stores; did you mean \`.data.${unread}\`?`,
+      ];
+  }
+}
+
+function dataNamesIn(template: string): string[] {
+  return template.match(/(?<=(?<![\w)])\.data\.)\w{1,80}/g) ?? [];
 }
 
 /**

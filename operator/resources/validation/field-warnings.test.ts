@@ -95,6 +95,15 @@ describe('a field that depends on another', () => {
       'entry [1]',
       filter('Mock', 'rules: [{ code: 200, match: … }, { code: 403 }]'),
     ],
+    [
+      '{ url: { prefix: / } }',
+      '{ url: { prefix: /b }, policyRef: b }, { url: { prefix: / } }',
+      'entry [1], because no entry of `urls`',
+      filter(
+        'RateLimiter',
+        'defaultPolicyRef: a, policies: [{ name: a, limitRefreshPeriod: 1s }, { name: b, limitRefreshPeriod: 1m }], urls: [ … ]',
+      ),
+    ],
     ['uri', 'full', '`matchPart: full`', filter('Redirector', "match: '^http://a', replacement: b, matchPart: …")],
     ['postLogoutRedirectURI: https://a', 'logoutPath: /out, postLogoutRedirectURI: https://a', '`logoutPath`', login],
     [

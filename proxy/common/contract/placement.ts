@@ -22,6 +22,8 @@ export interface Placement {
   readonly needsPrefix?: boolean;
   /** Those of `result0` to `result9` that the filter's fields name. Unset if the filter may compute one. */
   readonly namedResults?: readonly string[] | undefined;
+  /** The name below `.data` at which the filter stores a value. */
+  readonly dataKey?: string;
   /** The only MQTT packets on which the filter acts. */
   readonly packetType?: 'Connect' | 'Publish';
 }

@@ -22,7 +22,7 @@ export const dataBuilderSchema = defineFilterSchema({
   }),
   results: ['buildErr'],
   role: 'adaptor',
-  placement: readsClaims,
+  placement: (fields) => ({ ...readsClaims(fields), dataKey: fields.dataKey }),
   access: each(noDirection, 'dataKey', 'template', 'leftDelim', 'rightDelim'),
   status: 'stable',
   untrusted: 'yes',

@@ -12,7 +12,7 @@ import {
 } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { plainName, dottedName } from '#proxy/common/primitives/schema/syntax.ts';
-import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { firstMatchWins, type Requests } from '#proxy/toolkit/fields/first-match-schema.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
 import { checkRate, rateFields } from '#proxy/toolkit/pools/rate-schema.ts';
@@ -72,7 +72,7 @@ const spec = z.strictObject({
       since: 25,
     })
     .optional(),
-  policies: list(policySchema, 1000, 'Rate limits by name.').default([]),
+  policies: list(policySchema, 1000, 'Rate limits by name.').default([]).meta({ dependency: unusedPolicy }),
   defaultPolicyRef: text('Policy for entries of `urls` without `policyRef`.', 256).optional().meta({ restricts: true }),
   urls: list(
     z.strictObject({
@@ -156,6 +156,15 @@ export const rateLimiterSchema = defineFilterSchema({
 
 export type RateLimiterSpec = z.infer<typeof spec>;
 export type LimitBy = z.infer<typeof limitBySchema>;
+
+function unusedPolicy({ policies, urls, defaultPolicyRef }: Mapping): string | null {
+  const used = new Set(mappingsIn(urls).map(({ policyRef }) => policyRef || defaultPolicyRef));
+  // An idle default is a reserve for further entries.
+  const index = mappingsIn(policies).findIndex(({ name }) => !used.has(name) && name !== defaultPolicyRef);
+  return index === -1
+    ? null
+    : `never applies its entry [${index}], because no entry of \`urls\` names it; set \`policyRef\`, or use a second RateLimiter for a second limit`;
+}
 
 function limitedRequests({ url, methods }: Mapping): Requests {
   const { exact, prefix, regex } = mappingOf(url);
