@@ -9,8 +9,8 @@ import { expect, it } from 'vitest';
 const root = join(import.meta.dirname, '../../..');
 const installed = execFileSync(join(root, 'hack/install/test-servers/ai-clients.sh'), { encoding: 'utf8' }).trim();
 
-async function outcomeOf(script: string): Promise<unknown> {
-  const command = [process.execPath, join(import.meta.dirname, 'agents', script), installed];
+async function outcomeOf(script: string, ...more: string[]): Promise<unknown> {
+  const command = [process.execPath, join(import.meta.dirname, 'agents', script), installed, ...more];
   const { stdout } = await promisify(execFile)('bash', [join(root, 'hack/cluster/pod-network.sh'), ...command]);
   return JSON.parse(stdout);
 }
@@ -30,6 +30,13 @@ it("serves Codex, Vercel's AI SDK and Python's anthropic with their defaults", {
   });
 });
 
-it('lets the MCP SDK log in at an Ingress, and keeps ten sessions over two servers and two proxies', async () => {
-  expect(await outcomeOf('mcp.ts')).toEqual({ logins: 10, keptSessions: 10, servers: 2 });
+it.each(['1', '2'])(
+  'lets the MCP SDK %s log in, and keeps ten sessions over two servers and two proxies',
+  async (major) => {
+    expect(await outcomeOf('mcp.ts', major)).toEqual({ logins: 10, keptSessions: 10, servers: 2 });
+  },
+);
+
+it('balances the calls of the MCP revision without sessions', async () => {
+  expect(await outcomeOf('mcp.ts', 'stateless')).toEqual({ logins: 10, keptSessions: 0, servers: 2 });
 });

@@ -1,5 +1,6 @@
 // Runs clients of the MCP SDK through an Ingress on two proxies to two of its servers, and prints counts as JSON. The clients
-// are not told where to log in. The argument is the folder of the SDK. ../agents.test.ts judges the result.
+// are not told where to log in. The arguments are the folder of the SDK, and its major version or `stateless` for version 2
+// with the revision of MCP that has no sessions. ../agents.test.ts judges the result.
 
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -11,12 +12,16 @@ import { portStep } from '#test/support/ports.ts';
 import { json } from '#test/support/servers/model-provider.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 
-const sdk = (file: string) => createRequire(`${process.argv[2]}/`)(`@modelcontextprotocol/sdk/${file}.js`);
-const { McpServer } = sdk('server/mcp');
-const { StreamableHTTPServerTransport } = sdk('server/streamableHttp');
-const { Client } = sdk('client/index');
-const { StreamableHTTPClientTransport } = sdk('client/streamableHttp');
-const { ClientCredentialsProvider } = sdk('client/auth-extensions');
+const [folder, variant] = process.argv.slice(2);
+const modules =
+  variant === '1'
+    ? ['server/mcp', 'server/streamableHttp', 'client/index', 'client/streamableHttp', 'client/auth-extensions'].map(
+        (file) => `sdk/${file}.js`,
+      )
+    : ['server', 'node', 'client'];
+const sdk = Object.assign({}, ...modules.map((name) => createRequire(`${folder}/`)(`@modelcontextprotocol/${name}`)));
+const { McpServer, Client, StreamableHTTPClientTransport, ClientCredentialsProvider } = sdk;
+const ServerTransport = sdk.NodeStreamableHTTPServerTransport ?? sdk.StreamableHTTPServerTransport;
 
 /** The default port of Ingresses in a folder. It is free in this network namespace. */
 const port = 8080;
@@ -24,6 +29,13 @@ const resource = `http://127.0.0.1:${port}/mcp`;
 const secret = 'ab'.repeat(32);
 
 function startServer(name: string) {
+  const newServer = () => {
+    const server = new McpServer({ name, version: '1' });
+    server.registerTool('who', {}, () => ({ content: [{ type: 'text', text: name }] }));
+    return server;
+  };
+  if (variant === 'stateless')
+    return serveLocally(sdk.toNodeHandler(sdk.createMcpHandler(newServer, { legacy: 'reject' })));
   const sessions = new Map();
   return serveLocally((request, response) => {
     const id = request.headers['mcp-session-id'];
@@ -33,11 +45,11 @@ function startServer(name: string) {
       return;
     }
     const own = randomUUID();
-    const transport = new StreamableHTTPServerTransport({ sessionIdGenerator: () => own });
+    const transport = new ServerTransport({ sessionIdGenerator: () => own });
     sessions.set(own, transport);
-    const server = new McpServer({ name, version: '1' });
-    server.registerTool('who', {}, () => ({ content: [{ type: 'text', text: name }] }));
-    void server.connect(transport).then(() => transport.handleRequest(request, response));
+    void newServer()
+      .connect(transport)
+      .then(() => transport.handleRequest(request, response));
   });
 }
 
@@ -91,7 +103,7 @@ const alternating = (url: string | URL, init: RequestInit) =>
 const answering = new Set<string>();
 let keptSessions = 0;
 for (let session = 0; session < 10; session++) {
-  const client = new Client({ name: 'test', version: '1' });
+  const client = new Client({ name: 'test', version: '1' }, { versionNegotiation: { mode: 'auto' } });
   const authProvider = new ClientCredentialsProvider({ clientId: 'agent', clientSecret: 'made-up' });
   await client.connect(new StreamableHTTPClientTransport(new URL(resource), { authProvider, fetch: alternating }));
   const names = new Set<string>();
