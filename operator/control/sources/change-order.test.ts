@@ -49,6 +49,7 @@ it.each([
     'GRPCRoute',
     'TLSRoute',
     'KnativeIngress',
+    'FunctionSpec',
     'Gateway',
     'Pipeline',
     'Filter',
@@ -79,6 +80,12 @@ it.each([
     true,
     ...edit('GlobalFilter', { targetRefs: [edge] }, { targetRefs: [{ ...edge, sectionName: 'a' }] }),
   ],
+  [
+    'moves a function to another path',
+    true,
+    ...edit('FunctionSpec', { route: { path: '/a' } }, { route: { path: '/b' } }),
+  ],
+  ['hides a function', false, ...edit('FunctionSpec', { route: {} }, { route: { visibility: 'none' } })],
   ['drops a filter', true, ...edit('GlobalFilter', { beforePipeline: users('a') }, {})],
   [
     'drops a filter from one of two rules',
