@@ -29,12 +29,13 @@ so the hook runs then too. A GlobalFilter with targets is never a hook, because 
 {{- end }}
 {{- end }}
 {{- /* Helm does not delete a hook's object that leaves the values. A revision with hooks therefore lists them in a ConfigMap,
-and the next upgrade replaces each object that has left by a hook that deletes itself. */}}
+and the next upgrade replaces each object that has left by a hook that deletes itself. Only a release with CRDs can have
+hooks, and the user of another release may not be allowed to read ConfigMaps. */}}
 {{- $record := printf "%s-hooks" (include "easegress.fullname" .) }}
 {{- if and $hooks (lookup "v1" "Service" $namespace "") }}
 ---
 {{ dict "apiVersion" "v1" "kind" "ConfigMap" "metadata" (dict "name" $record "namespace" $namespace) "data" (dict "objects" (toJson $hooks)) | toYaml }}
-{{- else if .Release.IsUpgrade }}
+{{- else if and .Release.IsUpgrade .Values.crds.install (not .Values.watchNamespaces) }}
 {{- range ((lookup "v1" "ConfigMap" $namespace $record).data).objects | default "[]" | fromJsonArray }}
 {{- if and (not (has . $wanted)) ($.Capabilities.APIVersions.Has (printf "%s/%s" .apiVersion .kind)) }}
 {{- $stored := lookup .apiVersion .kind .namespace .name }}

@@ -211,6 +211,39 @@ describe('releases', () => {
     await uninstall('inner', 'five');
   });
 
+  it.each([
+    ['secret', 'secrets'],
+    ['configmap', 'configmaps'],
+  ])(
+    "need no other storage than that of Helm's driver %s, if an administrator owns the roles",
+    async (driver, storage) => {
+      const [namespace, group] = [driver, 'rbac.authorization.k8s.io'];
+      const create = (path: string, body: object) =>
+        client.request({ method: 'POST', path, body: { metadata: { name: namespace }, ...body } });
+      const resources = [
+        storage,
+        'services',
+        'serviceaccounts',
+        'deployments',
+        'poddisruptionbudgets',
+        'networkpolicies',
+      ];
+      await create('/api/v1/namespaces', {});
+      await create(`/apis/${group}/v1/namespaces/${namespace}/roles`, {
+        rules: [{ apiGroups: ['*'], resources, verbs: ['*'] }],
+      });
+      await create(`/apis/${group}/v1/namespaces/${namespace}/rolebindings`, {
+        roleRef: { apiGroup: group, kind: 'Role', name: namespace },
+        subjects: [{ apiGroup: group, kind: 'User', name: 'deployer' }],
+      });
+      const flags = ['--namespace', namespace, '--set', `watchNamespaces={${namespace}},rbac.create=false`];
+      for (const verb of ['install', 'upgrade']) {
+        const env = { ...environment(), HELM_DRIVER: driver, HELM_KUBEASUSER: 'deployer' };
+        expect(await helm([verb, 'limited', chartFolder, ...flags], '', env)).toContain('STATUS: deployed');
+      }
+    },
+  );
+
   it('fit within the size limit of a Secret', async () => {
     await install('large', 'four');
     const secrets = (await client.request({ path: '/api/v1/namespaces/four/secrets' })) as {
