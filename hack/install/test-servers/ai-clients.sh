@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs Codex, Vercel's AI SDK, both major versions of the MCP SDK, and Python's `anthropic`, and prints their folder. Safe to run again.
+# Installs Codex, Vercel's AI SDK, the MCP SDKs and Python's `anthropic`, and prints their folder. Safe to run again.
 set -euo pipefail
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/ai-clients-3"
