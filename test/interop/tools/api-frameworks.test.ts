@@ -1,11 +1,12 @@
 // Real applications serve their own OpenAPI documents. A generated client calls them through the manifests of
 // `easegress convert openapi`, with the options that the command suggests.
 //
-// Other clients may send requests that these servers accept, but their documents do not allow. The gateway refuses them.
-// docs/guides/publish-an-api.md lists the common cases. The rarer ones are:
-//   FastAPI  a date for a `date-time`; an `email` with letters outside of ASCII (use `--skip-formats email`)
-//   Django   a number for a decimal; `OPTIONS` other than a CORS preflight; a path without its final slash
-//   Spring   `"7"` for a number
+// Other clients may send requests that these servers accept, but their documents do not allow. The gateway refuses them:
+//   FastAPI  `1` for a boolean; `"2"` for an integer; a surplus final slash; a date for a `date-time`;
+//            an `email` with letters outside of ASCII (use `--skip-formats email`)
+//   Django   an empty filter such as `?status=`; a number for a decimal; `OPTIONS` other than a CORS preflight;
+//            a path without its final slash
+//   Spring   `null` for an optional field; `?ids=1,2` for a list; `"7"` for a number; an upload described as JSON
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
