@@ -28,6 +28,18 @@ it.each([
   expect(found.some(isMisspeltOrMisplaced)).toBe(refusesEdit);
 });
 
+const login = { clientId: 'a', clientSecret: 'b', discovery: 'https://id.example', redirectURI: '/in' };
+
+it.each([
+  ['OIDCAdaptor', { ...login, paths: ['/admin'] }, 'warning'],
+  ['OIDCAdaptor', { ...login, hosts: ['a.example'] }, 'warning'],
+  ['OIDCAdaptor', { ...login, pathPrefix: '/admin' }, 'warning'],
+  ['WAF', { path: '/admin' }, 'error'],
+])('does not advise a %s with %j to exempt those requests', (kind, fields, severity) => {
+  const message = expect.not.stringMatching(/belongs in|`publicPaths`\?/);
+  expect(parseObject(filter(kind, fields)).diagnostics).toMatchObject([{ severity, message }]);
+});
+
 it('does not count a misspelt field as new when only its hint changes', () => {
   const [before = [], after = []] = ['GET', ['GET']].map((method) => parseObject(path({ method })).diagnostics);
   expect(after).not.toEqual(before);

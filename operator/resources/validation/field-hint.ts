@@ -6,7 +6,7 @@ import { type Mapping, ownValue } from '#proxy/common/primitives/mapping.ts';
 import { metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
 import { editDistance } from '#proxy/common/primitives/text/nearest.ts';
 import { expectedForm } from './expected-form.ts';
-import { type Elsewhere, fieldsCalled } from './fields-called.ts';
+import { type Elsewhere, fieldsCalled, negation } from './fields-called.ts';
 
 export interface UnknownField {
   readonly name: string;
@@ -124,8 +124,6 @@ function fold(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/g, '');
 }
 
-const negation = /^(?:insecure|skip|unless|disable|disallow|exclude|exempt|ignore|share|(?:public|pass)_?path)/i;
-
 /** With `verify` renamed to `insecureSkipVerify`, or `paths` to `publicPaths`, a protection would be switched off. */
 function isOpposite(name: string, meant: string): boolean {
   if (negation.test(name) === negation.test(meant)) return false;
@@ -153,6 +151,8 @@ function placesFor({ name, fields, written, root, pattern }: UnknownField): Plac
       const to = stepsOf(field.above);
       let common = 0;
       while (common < from.length && from[common] === to[common]) common++;
+      // A `path` on a login or firewall names what to protect, so it does not belong in their exemptions.
+      if (to.slice(common).some((step) => negation.test(step))) return [];
       const distance = from.length + to.length - 2 * common;
       const isInLine = common === from.length || common === to.length;
       // A health check has most fields of a request, but a `method` or `uri` far from it is about clients' requests.

@@ -12,6 +12,9 @@ export interface Elsewhere {
   readonly restricts: boolean;
 }
 
+/** The beginnings of names that switch a protection off, or exempt requests from it. */
+export const negation = /^(?:insecure|skip|unless|disable|disallow|exclu|exempt|ignore|share|(?:public|pass)_?path)/i;
+
 const elsewhereBySchema = new WeakMap<z.ZodType, ReadonlyMap<string, readonly Elsewhere[]>>();
 
 /** Fields with this name anywhere in the schema, case-insensitive. */
@@ -22,6 +25,8 @@ export function fieldsCalled(root: z.ZodType, name: string): readonly Elsewhere[
     const restricting = new Set<string>();
     for (const field of walkFields(root)) {
       const above = field.path.slice(0, -field.name.length).replace(/\.$/, '');
+      // Release 0.8 ignored the names of later fields. Outside its exemption such a name opens nothing, so it stays ignored.
+      if (field.meta.since > 25 && negation.test(above)) continue;
       const lower = field.name.toLowerCase();
       const others = found.get(lower) ?? [];
       const restricts = field.meta.restricts ?? restricting.has(above.replace(/(?:\[\]|\.\*)+$/, ''));
