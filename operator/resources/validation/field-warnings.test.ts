@@ -171,6 +171,9 @@ describe('a syntax that the field lacks', () => {
     ['*@a.example', 'orders:*', '`regexp`', filter('Validator', "claims: { a: { values: ['…'] } }")],
     ["path: '/users/{id}'", "path: '/{{ $host := .req.Host }}{{$host}}'", '`{{ .params.id }}`', step],
     ["query: { q: '{JWT.sub}' }, path: /", "query: { q: '{user{id} a {b}}' }, path: /", 'template', step],
+    ["query: { q: '{id}' }, path: /", "query: { fields: 'id,picture{url}' }, path: /", 'template', step],
+    ["headers: [{ key: a, values: ['*'] }]", "headers: [{ key: If-None-Match, values: ['*'] }]", '`regexp`', path],
+    ["headers: { a: { exact: '*' } }", "headers: { if-match: { exact: '*' } }", '`regex`', candidate],
     ["pathRegexp: '~* [.]png$'", "pathRegexp: '^/~a/b{2}/*$'", '`(?i)`', path],
     ['headers: [{ key: a, values: [v2*] }]', "headers: [{ key: a, values: ['*/*'] }]", '`regexp`', path],
     [

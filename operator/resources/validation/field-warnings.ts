@@ -17,6 +17,9 @@ type Fields = Readonly<Record<string, z.ZodType>>;
 /** A URL with a password, or with a query, which may hold an API key. */
 const urlWithCredentials = /^\w+:\/\/.*[@?]/;
 
+/** The headers in which clients send a literal `*`. */
+const takesStar = /^(?:if-(?:none-)?match|accept-\w+)$/i;
+
 const declaringFields = new WeakMap<Fields, readonly [string, z.ZodType][]>();
 
 /** Appends the warnings about one mapping to `found`. The mapping `written` is not validated yet; `at` is its path. */
@@ -37,6 +40,7 @@ export function addFieldWarnings(fields: Fields, written: Mapping, at: FieldPath
       if (foreign === null) continue;
       // A header is named by its key in a map, or by `name` or `key` beside its value.
       const names = [steps[0], at.at(-1), written['name'], written['key']].map(textOf);
+      if (text === '*' && names.some((one) => takesStar.test(one))) continue;
       const isMarked = metaOf(field).secret || metaOf(entryOf(field)).secret;
       const isSecret = isMarked || names.some(isCredentialName) || urlWithCredentials.test(textOf(text));
       found.push(syntaxFinding([...at, name, ...steps], foreign, isSecret));

@@ -6,7 +6,7 @@ import { stepLimits, stepMethods, stepResults } from '#proxy/common/contract/uni
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list, map, requiredText, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourcedOrList } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { onlyTemplates } from '#proxy/common/primitives/schema/syntax.ts';
+import { onlyTemplates, onlyTemplatesInParameter } from '#proxy/common/primitives/schema/syntax.ts';
 import { checkOneLine, headerName, sourcedHeaderMap } from '#proxy/toolkit/fields/header-schema.ts';
 
 const parameter = sourcedOrList(
@@ -19,11 +19,13 @@ const request = z.strictObject({
   path: requiredText('Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.', 2048).meta(
     onlyTemplates,
   ),
-  query: map(parameter, 64, 'Query parameters. Names and values are escaped.').optional().meta(onlyTemplates),
+  query: map(parameter, 64, 'Query parameters. Names and values are escaped.')
+    .optional()
+    .meta(onlyTemplatesInParameter),
   form: map(parameter, 64, 'Fields of a URL-encoded form, which is sent instead of `body`.')
     .meta({ guesses: ['formData', 'formParams', 'urlencoded'] })
     .optional()
-    .meta(onlyTemplates),
+    .meta(onlyTemplatesInParameter),
   headers: sourcedHeaderMap('Headers to set. Each value is a template, or a `valueFrom`.')
     .optional()
     .meta(onlyTemplates),

@@ -108,6 +108,11 @@ export const onlyTemplates: { syntax: SyntaxCheck } = {
   syntax: (text, written) => outsideActions.syntax(text.replaceAll(/\{\{.*?(?:\}\}|$)/gs, ''), written),
 };
 
+/** For a parameter of a query or form, in which APIs select nested fields as `picture{url}`. */
+export const onlyTemplatesInParameter: { syntax: SyntaxCheck } = {
+  syntax: (text, written) => onlyTemplates.syntax(text.replaceAll(/(?<=\w)\{\w+\}/g, ''), written),
+};
+
 /** For the name of a header, cookie or query parameter. */
 export const plainName = firstOf(
   lacks([template, variable, ...ofOtherGateways], 'is taken as the name itself; write only a name, such as `X-User`'),
