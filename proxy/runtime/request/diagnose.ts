@@ -36,8 +36,11 @@ function unanswered({ upstreams, bytesIn }: RequestRecord, { body }: Exchange): 
 
 /** Each pass adds `Via` to the request and to the response, so the limit on headers ends a loop. */
 function forwardingLoop({ requestHeaders, responseHeaders }: RequestRecord): Diagnosis | null {
-  const passes = passesIn(requestHeaders) + passesIn(responseHeaders);
-  if (passes < loopPasses) return null;
+  const earlier = passesIn(requestHeaders);
+  const passes = earlier + passesIn(responseHeaders);
+  // Each pass is a request of its own, and one loop must not fill the list of failures. The first pass is not enough,
+  // because it may time out without a response, or belong to another gateway.
+  if (passes < loopPasses || (earlier !== 0 && earlier !== loopPasses)) return null;
   const detail = `the request passed the gateway ${passes} times, so a pool leads back to the gateway; correct the address of its servers`;
   return { code: 'ForwardingLoop', detail };
 }
