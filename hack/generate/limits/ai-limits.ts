@@ -21,7 +21,7 @@ export function aiRows(size: (bytes: number) => string): (readonly [string, stri
       'budgets in `consumers` that are used in one month, over all controllers; one in dollars counts twice',
       ledgers.tokens.pageSize.toLocaleString('en-US'),
       'none',
-      '503 for further ones. Totals without a budget use the free room, up to three per consumer, and give way (`easegress_ai_budget_dropped_total`). Above 90%, removed consumers are forgotten',
+      '503 for further ones. Totals without a budget use the free room, up to three per consumer, and give way (`easegress_ai_budget_dropped_total`). Once the other totals fill 90%, removed consumers are forgotten',
     ],
   ];
 }

@@ -397,3 +397,21 @@ it.each([
   fleet.ledger.makeRoom();
   expect(fleet.ledger.budgets.size).toBe(kept);
 });
+
+it('keeps the total of a removed budget while consumers without budgets fill the ledger', () => {
+  const fleet = new Fleet().rounds();
+  fleet.name = 'default/models/team';
+  fleet.a.spend(100, daily);
+  fleet.rounds();
+  for (let n = 1; n < ledgers.tokens.pageSize; n++) {
+    const id = budgetIdOf('default/models', `team-${n}`);
+    fleet.expendable.add(id);
+    fleet.a.spend(1, {}, id);
+  }
+  fleet.rounds(12);
+  expect([fleet.ledger.budgets.size, fleet.ledger.useOf(shop).use[1]]).toEqual([5000, 100]);
+  for (const ids of [fleet.removed, fleet.expendable]) ids.add(shop);
+  fleet.ledger.makeRoom();
+  expect(fleet.b.spend(100, daily, budgetIdOf('default/models', 'late'))).toBe('ok');
+  expect(fleet.rounds(12).ledger.useOf(shop).use[1]).toBe(100);
+});

@@ -186,21 +186,24 @@ export class Ledger {
   }
 
   /**
-   * Once the ledger is 90% full, evicts unused budgets, and the deleted consumers of the namespace that has the most.
-   * Until then a deleted consumer keeps its totals, so that a faulty edit resets nothing.
+   * Once the ledger is 90% full, evicts unused budgets. If it is that full without the existing consumers that have no
+   * limit, the deleted consumers of the namespace that has the most go too. Until then a deleted consumer keeps its
+   * totals, so that a faulty edit resets nothing.
    */
   makeRoom(): void {
     this.closedDays.forgetOld();
     this.nameTotals();
-    if (this.budgets.size < 0.9 * this.pages.length * this.pageSize) return;
+    const nearlyFull = 0.9 * this.pages.length * this.pageSize;
+    if (this.budgets.size < nearlyFull) return;
+    const ids = [...this.budgets.keys()];
     const idle = [...this.budgets].filter(([, { reserved }]) => reserved === 0);
-    const removed = idle.filter(([id]) => this.deps.consumerOf(id) === undefined);
+    const dropsRemoved = ids.filter((id) => !this.isOnlyCounted(id)).length >= nearlyFull;
+    const removed = dropsRemoved ? idle.filter(([id]) => this.deps.consumerOf(id) === undefined) : [];
     const byNamespace = Map.groupBy(removed, ([, { consumer }]) => consumer.split('/')[0]);
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
     // The ledger with a single page promises its room to the budgets of this month, so those of last month go too.
     const dropsLastMonth =
-      this.pages.length === 1 &&
-      [...this.budgets.keys()].filter((id) => !this.deps.isExpendable(id)).length >= 0.9 * this.pageSize;
+      this.pages.length === 1 && ids.filter((id) => !this.deps.isExpendable(id)).length >= nearlyFull;
     const unused = idle.filter(([id, { consumer }]) => {
       const { use, lastMonth } = this.useOf(id);
       // The clock may be wrong after a jump, and every budget would then look unused.
@@ -305,9 +308,15 @@ export class Ledger {
     return evicted === undefined ? undefined : this.evict(evicted);
   }
 
+  /** The total of a deleted consumer is the last choice, because that consumer may return with its budget. */
   private findExpendable(): string | undefined {
-    for (const id of this.budgets.keys()) if (this.deps.isExpendable(id)) return id;
-    return undefined;
+    const ids = [...this.budgets.keys()];
+    return ids.find((id) => this.isOnlyCounted(id)) ?? ids.find((id) => this.deps.isExpendable(id));
+  }
+
+  /** Whether the total belongs to an existing consumer, and enforces no limit. */
+  private isOnlyCounted(id: string): boolean {
+    return this.deps.isExpendable(id) && this.deps.consumerOf(id) !== undefined;
   }
 
   private evict(id: string): Page | undefined {
