@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { standbyOf } from '#proxy/common/contract/units/names.ts';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
+import { privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
@@ -13,11 +14,14 @@ import { Answer, makeRequest } from '#test/support/harness/upstream-call.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startDeafPort } from '#test/support/servers/deaf-port.ts';
 import { answer, type RawOrigin, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import type { UpstreamDeps } from './deps.ts';
 import { UpstreamSlot } from './slot.ts';
 import { createUpstream } from './upstream-instance.ts';
 
 /** A number is the status that the Pod sends. */
 type Pod = number | 'hangs' | 'refuses' | 'silent' | 'onlySidecar';
+
+type Options = { readonly name?: string } & Pick<UpstreamDeps, 'thread' | 'threads' | 'common'>;
 
 const outliers = { failures: 5, baseMs: 30_000, maxMs: 300_000, maxPercent: 50, codes: [] };
 const retry = { attempts: 2, wait: 0, growth: 1, jitter: 0, codes: [] };
@@ -26,7 +30,11 @@ const clientLeft = new ProxyError('ClientAbort', 'the client has left');
 const many = (count: number, pod: Pod): Pod[] => Array.from({ length: count }, () => pod);
 
 /** Each Pod responds with its index. Tests may change the statuses in `pods`. */
-async function start(pods: Pod[], content: Partial<UpstreamContent>, { name = 'upstream/a', threads = 1 } = {}) {
+async function start(
+  pods: Pod[],
+  content: Partial<UpstreamContent>,
+  { name = 'upstream/a', ...ofThread }: Options = {},
+) {
   const rest = new AsyncDisposableStack();
   onTestFinished(() => rest.disposeAsync());
   const received: number[] = [];
@@ -48,7 +56,7 @@ async function start(pods: Pod[], content: Partial<UpstreamContent>, { name = 'u
   };
   const ports = await Promise.all(pods.map(startPod));
   const clock = new FakeClock();
-  const deps = { now: clock.now, timer: clock.timer, random: () => 0.5, connectPolicy: allowAll, threads };
+  const deps = { now: clock.now, timer: clock.timer, random: () => 0.5, connectPolicy: allowAll, ...ofThread };
   const upstream = createUpstream(name, upstreamContentOf({ content: { endpoints: 'e', ...content } }), deps);
   rest.defer(() => upstream.dispose());
   const slot = new UpstreamSlot(name);
@@ -149,17 +157,25 @@ describe('common trouble', () => {
   });
 
   it.each([
-    { pool: 'busy', waiting: 12, threads: 1, attempts: 1 },
-    { pool: 'quiet', waiting: 4, threads: 1, attempts: 2 },
-    { pool: 'busy in several threads', waiting: 4, threads: 4, attempts: 1 },
-  ])('gives a timeout $attempts attempts in a pool that is $pool', async ({ waiting, threads, attempts }) => {
-    const { send, clock, runUntil, received } = await start(many(2, 'hangs'), { retry, timeout: 1000 }, { threads });
-    const [, second] = [send(), send()];
-    clock.advance(100);
-    for (let i = 0; i < waiting; i++) send();
-    await runUntil(() => received.length === waiting + 2);
-    clock.advance(900);
-    expect(second.attempts).toBe(attempts);
+    { pool: 'busy', waiting: [12], attempts: 1 },
+    { pool: 'quiet', waiting: [4], attempts: 2 },
+    { pool: 'busy in several threads', waiting: [4, 4, 4], attempts: 1 },
+    { pool: 'quiet in several threads', waiting: [0, 0, 4], attempts: 2 },
+  ])('gives a timeout $attempts attempts in a pool that is $pool', async ({ waiting, attempts }) => {
+    const shared = privateCounters(2 * waiting.length);
+    const common = { now: () => 0, counters: () => shared };
+    let last = { attempts: 0 };
+    for (const [thread, count] of waiting.entries()) {
+      const options = { thread, threads: waiting.length, common };
+      const { send, clock, runUntil, received } = await start(many(2, 'hangs'), { retry, timeout: 1000 }, options);
+      send();
+      last = send();
+      clock.advance(100);
+      for (let i = 0; i < count; i++) send();
+      await runUntil(() => received.length === count + 2);
+      clock.advance(900);
+    }
+    expect(last.attempts).toBe(attempts);
   });
 
   it('is not assumed for one hung Pod that a hash gives all requests', async () => {

@@ -285,10 +285,6 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.selector?.ended(endpoint, end);
   }
 
-  get waitingInProxy(): number {
-    return (this.active - this.established) * (this.deps.threads ?? 1);
-  }
-
   isTroubleCommon(endpoint: string): boolean {
     return this.trouble?.isCommon(endpoint, endpointsOf(this.usable)) === true;
   }

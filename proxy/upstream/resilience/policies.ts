@@ -8,12 +8,13 @@ import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-even
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
-import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
+import { CounterLease, type Counters, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { breakerState } from './breaker-state.ts';
 import { endByError, establishedStreamMs, isExempt, reachedNoServer } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
 import type { Deadline, DeadlineQueue } from './deadlines.ts';
+import { sumWaitingCalls, wordsPerThread } from './waiting-calls.ts';
 import { Redirects } from './redirects.ts';
 import { RetriedCall, type RetryOwner } from './retry.ts';
 import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
@@ -31,7 +32,9 @@ export interface SharedCounters {
 export class Policies {
   private readonly limits: DeadlineQueue | null;
   readonly breaker: CircuitBreaker | null = null;
-  private readonly lease: CounterLease | null = null;
+  private readonly lease: CounterLease;
+  /** Null until a call times out in a proxy with several threads. */
+  private waiting: Counters | null = null;
   readonly shared: SharedCounters;
   readonly codes: readonly number[];
   private readonly retry: UpstreamContent['retry'];
@@ -54,8 +57,8 @@ export class Policies {
     this.content = content;
     this.codes = breaker?.codes ?? [];
     this.name = name;
-    if (breaker === undefined) return;
     this.lease = new CounterLease(name);
+    if (breaker === undefined) return;
     const circuit = sharedBreaker(content.routeBackend ?? name, breaker, this.shared.counters, this.lease);
     this.breaker = circuit;
     circuit.onChange = (to) => {
@@ -70,8 +73,17 @@ export class Policies {
     return isStandby(this.name);
   }
 
+  waitingCalls(): number {
+    const { owner, shared, lease } = this;
+    const { thread = 0, threads = 1 } = owner.clock;
+    const calls = owner.active - owner.established;
+    if (threads === 1) return calls;
+    this.waiting ??= shared.counters(`waiting ${this.name}`, threads * wordsPerThread, lease);
+    return sumWaitingCalls(this.waiting, { thread, calls, now: shared.now() }, this.content.timeout);
+  }
+
   dispose(): void {
-    this.lease?.release();
+    this.lease.release();
   }
 
   count(event: UpstreamEvent): void {

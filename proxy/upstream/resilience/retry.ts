@@ -22,13 +22,13 @@ import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '../upstre
 export type RetryPolicy = NonNullable<UpstreamContent['retry']>;
 
 export interface RetryOwner {
-  readonly clock: Clock & { random(): number };
+  readonly clock: Clock & { random(): number; readonly thread?: number; readonly threads?: number };
   readonly retryBudget: RetryBudget;
   readonly silent: SilentEndpoints;
   /** Attempts in progress. */
   readonly active: number;
-  /** Estimates the attempts of all threads that wait for a response. */
-  readonly waitingInProxy: number;
+  /** Those of the attempts in progress whose response has begun. */
+  readonly established: number;
   /** Whether the pool's other servers do no better than this failing endpoint. */
   isTroubleCommon(endpoint: string): boolean;
   /** Makes one attempt, avoiding the endpoints in `failed` unless there is no other. */
@@ -38,6 +38,8 @@ export interface RetryOwner {
 interface RetryDeps {
   readonly owner: RetryOwner;
   readonly isStandby: boolean;
+  /** The attempts of all threads that wait for a response. */
+  waitingCalls(): number;
   count(event: UpstreamEvent): void;
 }
 
@@ -141,7 +143,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     const safe = unsent || policy.anyMethod === true || idempotent.has(request.method);
     if (!safe || !canResend(request.body)) return 'retry_not_repeatable';
     // Servers usually finish a request that has timed out, so its retry would keep an overloaded pool from catching up.
-    if (mayStillRun && owner.waitingInProxy > maxQuietCalls && owner.isTroubleCommon(this.endpoint))
+    if (mayStillRun && this.deps.waitingCalls() > maxQuietCalls && owner.isTroubleCommon(this.endpoint))
       return 'retry_pool_overloaded';
     return owner.retryBudget.take(owner.clock.now()) ? 'retry' : 'retry_budget_exhausted';
   }
