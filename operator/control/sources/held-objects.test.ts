@@ -157,6 +157,22 @@ it('reports no wait for a release that changes a Secret and its object while the
   expect(await after(60_000)).toEqual(['key 2', 'app new']);
 });
 
+it('gives an edit the whole wait for its Secret, although an earlier removal of that object has been waiting', async () => {
+  const { put, changeKey, recover, after } = await source();
+  const site = (server: string, ...names: string[]) =>
+    rawObject('Pipeline', 'site', { server, filters: names.map((name) => ({ name, kind: 'Mock' })) });
+  put(site('old', 'a', 'b'), []);
+  await after(0);
+  changeKey('hangs');
+  put(pipeline('new'));
+  put(site('shorter', 'a'), []);
+  expect(await after(20_000)).toEqual(['waits', 'waits']);
+  put(site('with key', 'a'));
+  expect((await after(15_000)).filter((event) => event.startsWith('site'))).toEqual([]);
+  recover();
+  expect(await after(0)).toContain('site with key');
+});
+
 describe('the deletion of an object whose replacement waits', () => {
   async function renaming() {
     const world = await source();

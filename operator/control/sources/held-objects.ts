@@ -37,6 +37,8 @@ interface Version {
 
 interface Hold {
   version: Version;
+  /** The version's inputs are known, and it only stays behind other changes. */
+  isBehindOthers: boolean;
   readonly since: number;
   readonly cancelTimers: readonly (() => void)[];
 }
@@ -115,11 +117,14 @@ export class HeldObjects implements Disposable {
     // The served version needs its references until it is replaced.
     referenced.refer(key, [...new Set([...version.references, ...ofFilters, ...(served?.references ?? [])])]);
     const [own, shared] = [outdated(version.references), outdated(ofFilters)];
+    const known = this.holds.get(key);
+    // The time that an earlier version has spent behind other changes does not shorten this version's wait.
+    if (known?.isBehindOthers === true && this.isEdit(known.version.object, version.object)) this.endHold(key);
     // A Filter's Secret cannot be unread for only one user of that Filter, so the wait for it lasts until it is settled.
     if (referenced.isSettled(key) && shared.length === 0 && (own.length === 0 || this.heldMs(key) >= maxHoldMs))
       return this.serve(key, version, own);
     this.order.submit(key, version.object, null);
-    this.hold(key, version);
+    this.hold(key, version, false);
     if (own.length + shared.length > 0) this.report(key, { object: version.object, inputs: [...own, ...shared] });
   }
 
@@ -134,24 +139,24 @@ export class HeldObjects implements Disposable {
     this.options.onWait(key);
   }
 
-  private hold(key: string, version: Version): void {
+  private hold(key: string, version: Version, isBehindOthers: boolean): void {
     const { clock, flush } = this.options;
     const known = this.holds.get(key);
-    if (known !== undefined) return void (known.version = version);
+    if (known !== undefined) return void Object.assign(known, { version, isBehindOthers });
     const decideAgain = (): void => {
       this.decide(key, hold.version);
       flush();
     };
     // Node's timers may fire a fraction of a millisecond early.
     const cancelTimers = [reportAfterMs, maxHoldMs].map((ms) => clock.timer(ms + 10, decideAgain));
-    const hold = { version, since: clock.now(), cancelTimers };
+    const hold = { version, isBehindOthers, since: clock.now(), cancelTimers };
     this.holds.set(key, hold);
   }
 
   /** Emits a version whose inputs are known, unless it is a removal that must stay behind other changes. */
   private serve(key: string, version: Version, unreadInputs: readonly string[]): void {
     if (this.order.submit(key, version.object, () => this.emit(key, version, unreadInputs))) return;
-    this.hold(key, version);
+    this.hold(key, version, true);
     this.report(key, { object: version.object, inputs: [] });
   }
 
