@@ -34,13 +34,11 @@ export function isInheritable(directive: Directive): boolean {
 }
 
 function reduced(directives: readonly Directive[]): Directive[] {
-  return (
-    directives
-      .filter(isInheritable)
-      // A location that responds by itself must not become a way around a location that refuses.
-      .filter((one) => one.name !== 'location' || allDirectives([one]).some(mayRefuse))
-      .map((one) => ({ ...one, block: one.block && reduced(one.block) }))
-  );
+  return directives
+    .filter(isInheritable)
+    // A location that responds by itself must not become a way around a location that refuses.
+    .filter((one) => one.name !== 'location' || allDirectives([one]).some(mayRefuse))
+    .map((one) => ({ ...one, block: one.block && reduced(one.block) }));
 }
 
 function mayRefuse({ name, args: [first = ''] }: Directive): boolean {
