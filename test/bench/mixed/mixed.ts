@@ -26,10 +26,13 @@ type Result = Readonly<Record<'cpu' | 'p99' | 'memory' | 'rate', number>>;
 if (process.env['EASEGRESS_POD_ADDRESSES'] === undefined) throw new Error('run this with hack/cluster/pod-network.sh');
 
 const isShort = process.argv.includes('--short');
-/** All gateways get the warm-up that V8 needs, so that the same requests are measured for each. */
+/**
+ * All gateways get the warm-up that ours needs, so that the same requests are measured for each. Ours collects the garbage
+ * of its start after a minute of load. The measurement spans several of the later full collections.
+ */
 const size = isShort
   ? { teams: 2, visits: 100, rate: 300, warmUpSeconds: 2, seconds: 4 }
-  : { teams: 20, visits: 1000, rate: 1000, warmUpSeconds: 40, seconds: 30 };
+  : { teams: 20, visits: 1000, rate: 1000, warmUpSeconds: 70, seconds: 60 };
 
 using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'bench-mixed-'));
 const dir = scratch.path;
