@@ -1,7 +1,9 @@
 // Rules for values that are code: where modules may come from, and what replaces Rego source. Called by values.ts.
 
+import { isBundle, unpack } from '#proxy/common/contract/bundled-code.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { type CompiledRego, compiledRegoKey } from '#operator/resources/pipeline/rego.ts';
 import { fleetInput } from '../listeners/fleet.ts';
@@ -27,6 +29,20 @@ export function moduleRefusal(
       ? 'custom filters are disabled, so the pipeline answers 503; set `customFilters.enabled: true` in the values of the chart'
       : `ConfigMap ${namespace}/${configMapKeyRef.name} may not contain code, so the pipeline answers 503; use a ConfigMap in namespace ${allowed}`;
   return diagnostic('ModuleNotAllowed', object, path, message);
+}
+
+/** The word `secret`, or an import of other code than Node's modules and `easegress/filter`. */
+const secretOrImport = /\bsecret\b|\b(?:import|require)\s*\(|\b(?:from|import)\s*['"](?!node:|easegress\/filter['"])/;
+
+/** Only proxies load a module, so the operator can merely rule out that the module declares a field as secret. */
+export function mayDeclareSecrets(base64: string): boolean {
+  const bytes = Buffer.from(base64, 'base64');
+  try {
+    return secretOrImport.test(isBundle(bytes) ? unpack(bytes).code : fileText(bytes));
+  } catch {
+    // Proxies report the damaged bundle.
+    return true;
+  }
 }
 
 /** The compiled form of a Rego policy. Null if it has not been compiled, as during admission. */

@@ -20,7 +20,7 @@ import { type FolderValue, namedFileKey } from '#operator/resources/named-file.t
 import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { Source } from '../engine/emit.ts';
-import { compiledPolicy, moduleRefusal } from './filter-code.ts';
+import { compiledPolicy, mayDeclareSecrets, moduleRefusal } from './filter-code.ts';
 import { refusal } from '../tenancy/grants.ts';
 import type { Reader } from '../engine/graph.ts';
 import { find, namedFiles, type Place } from '../engine/inputs.ts';
@@ -149,7 +149,10 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
   const values: Record<string, FoundValue> = {};
   const missing: Diagnostic[] = [];
   const findings: Diagnostic[] = [];
+  // A module precedes its settings. Without a secret field, a `valueFrom` among those settings is the module's own data.
+  let moduleValue: FoundValue | undefined;
   for (const { path, source, byText, holder } of uses) {
+    if (moduleValue !== undefined && !mayDeclareSecrets(moduleValue.base64)) break;
     const user = { origin: filter.source.origin, isCompiled, isModule: isModuleAt(filter.schema, path) };
     const { object } = filter.place;
     const field = `${filter.place.path}.${formatPath(path)}`;
@@ -162,6 +165,7 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
     }
     values[sourceId(source)] = found;
     if (found.placeholder !== undefined) continue;
+    if (user.isModule) moduleValue = found;
     if (found.error !== undefined) findings.push(diagnostic('ValueInvalid', object, field, found.error));
     // The values of filters without a role are users' code.
     const isCredential = (holder === 'Secret' || source.secretKeyRef !== undefined) && filter.schema.role !== undefined;

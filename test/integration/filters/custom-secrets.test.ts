@@ -31,9 +31,9 @@ const module = `export default {
 const own = (spec: object) => ({ name: 'own', kind: 'Custom', module: 'own.js', spec });
 const port = await reservePort();
 
-function start(spec: object, stored = secret(`${canary}\n`)): Promise<World> {
+function start(spec: object, stored = secret(`${canary}\n`), code = module): Promise<World> {
   const web = manifest(server('web', port, [route('/', 'own')]), pipeline('own', [own(spec)]));
-  return startWorld({ manifests: { 'web.yaml': web, 'own.js': module, 'secret.yaml': stored } });
+  return startWorld({ manifests: { 'web.yaml': web, 'own.js': code, 'lib.js': module, 'secret.yaml': stored } });
 }
 
 const specIn = async (world: World): Promise<unknown> => JSON.parse((await world.get(port, '/')).body);
@@ -45,6 +45,18 @@ it('gives a Secret only to the secret text field, follows its changes, and close
   expect(await specIn(world)).toMatchObject({ url: 'two\nlines' });
   await world.remove('secret.yaml');
   expect((await world.get(port, '/')).status).toBe(503);
+});
+
+it('passes a `valueFrom` without a target to a module that declares no secret field', async () => {
+  const plain = module.replaceAll('secret: true, ', '');
+  await using world = await start({ map: reference }, secret(canary, 'other'), plain);
+  expect(await specIn(world)).toMatchObject({ map: reference });
+  expect(world.findings('Pipeline own')).toEqual([]);
+});
+
+it('gives a Secret to a field that an imported file declares', async () => {
+  await using world = await start({ url: reference }, secret(canary), `export { default } from './lib.js';`);
+  expect(await specIn(world)).toMatchObject({ url: canary });
 });
 
 it.each([
