@@ -175,10 +175,10 @@ it('a leader that may no longer watch a kind says so in status, top and the metr
   // Open watches would last for up to ten more minutes.
   await server.restart(async () => {});
   await until('the proxy knows', () => has(proxy, /^easegress_proxy_stale 1/m), 120);
-  expect(await page(operator, 'metrics')).toMatch(
-    /watch_failing_seconds\{kind="EndpointSlice",reason="forbidden"\} [3-9]\d/,
-  );
-  expect(await page(proxy, 'metrics')).toMatch(/^easegress_proxy_snapshot_age_seconds [3-9]\d/m);
+  // If the restart was slow, the proxy may have become stale because of the outage, before the watch was refused.
+  const forbidden = /watch_failing_seconds\{kind="EndpointSlice",reason="forbidden"\} (?:[3-9]\d|\d{3})/;
+  await until('the operator names the watch', () => has(operator, forbidden), 120);
+  await until('the proxy shows the age', () => has(proxy, /^easegress_proxy_snapshot_age_seconds (?:[3-9]\d|\d{3})/m));
   const cause = /^OUTDATED:? +the operator has been missing changes since .* endpointslices\S* cannot be read.* grant/;
   await expect
     .poll(status, { timeout: 60_000, interval: 1000 })

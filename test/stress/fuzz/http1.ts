@@ -97,6 +97,9 @@ function acceptedOf(role: Role, { messages }: OwnReading): OwnMessage[] {
 /** Matches a trailer section that contains a framing or connection field. */
 const framingTrailer = /\r\n0+(?:;[^\r\n]*)?\r\n(?:[^\r\n]+\r\n)*(?:transfer-encoding|content-length|connection):/i;
 
+/** Matches a Connection field in which another word follows `close` without a comma. */
+const closeWithoutComma = /\r\n(?:proxy-)?connection:(?:[^\r\n]*,)?[ \t]*close[ \t]+[^,\s]/i;
+
 /** Where Node may differ, and why. */
 function agreed(accepted: readonly OwnMessage[], { problem }: NodeReading, text: string): boolean {
   switch (problem) {
@@ -112,6 +115,8 @@ function agreed(accepted: readonly OwnMessage[], { problem }: NodeReading, text:
       // Node rejects framing fields in trailers; a recipient may ignore them (RFC 9110 6.5.1).
       return framingTrailer.test(text);
     case 'HPE_CLOSED_CONNECTION':
+      // Node finds `close` in the malformed option `close x`. Servers never see a client's Connection field.
+      if (closeWithoutComma.test(text)) return true;
       // Node honours `close` in trailers and in interim responses, which loses the final response (RFC 9110 15.2).
       return accepted.some(({ status }) => status >= 100 && status < 200) || framingTrailer.test(text);
     default:
