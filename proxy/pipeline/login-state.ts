@@ -1,7 +1,7 @@
 // What the filters that authenticate a request tell each other, the caches and the access log. A request has one such
 // state for all of its pipelines and branches. It is created on first use.
 
-import { type PublicPathUse, publicPathUse, type RouteStage } from '#proxy/common/contract/logins/later-rules.ts';
+import type { RouteStage } from '#proxy/common/contract/logins/later-rules.ts';
 import type { OriginalRequest } from './original-request.ts';
 
 export interface Cookie {
@@ -31,8 +31,8 @@ export class LoginState {
     this.route = route;
   }
 
-  publicPathUse(login: RouteStage): PublicPathUse {
-    return publicPathUse(login, this.route.routeStages?.() ?? []);
+  routeStages(): readonly RouteStage[] {
+    return this.route.routeStages?.() ?? [];
   }
 
   waive(filterId: string): void {

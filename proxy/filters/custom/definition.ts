@@ -2,7 +2,6 @@
 // and may be JavaScript.
 
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
-import { isElsewhere, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Definition, Field, Filter, Values } from './public-types.ts';
@@ -44,23 +43,7 @@ export function readDefinition(value: unknown): OwnDefinition {
   return exported as unknown as OwnDefinition;
 }
 
-/** The texts of the fields that the module declares as secret, by name. No other field's reference is ever read. */
-export function readSecrets(
-  { spec: fields = {} }: OwnDefinition,
-  given: Readonly<Record<string, unknown>>,
-  read: (source: ValueSource) => string,
-): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(fields).flatMap(([name, field]) => {
-      const value = given[name];
-      if (!isSecret(field)) return [];
-      if (isElsewhere(value)) return [[name, read(value.valueFrom)]];
-      return typeof value === 'string' ? [[name, value]] : [];
-    }),
-  );
-}
-
-function isSecret(field: Field): boolean {
+export function isSecret(field: Field): boolean {
   return field.type === 'string' && field.secret === true;
 }
 
@@ -124,10 +107,7 @@ function referenceHint(field: Field, value: unknown): string {
     return 'valueFrom' in value
       ? "; for `valueFrom`, the module must declare it as `{ type: 'string', secret: true }`"
       : '';
-  // The gateway has replaced every valid reference, so only `runFilter` passes one.
-  return isElsewhere(value)
-    ? '; in a unit test, pass the content of the Secret'
-    : ', or `{ valueFrom: { secretKeyRef: { name: NAME, key: KEY } } }`';
+  return ', or `{ valueFrom: { secretKeyRef: { name: NAME, key: KEY } } }`; in a unit test, pass the content of the Secret';
 }
 
 function isOfType(value: unknown, type: Field['type']): boolean {

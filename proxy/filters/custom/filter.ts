@@ -9,8 +9,15 @@ import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipe
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { claimRejections } from '#proxy/common/process/contain.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
-import { sourceId, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { createFilter, forgottenReturn, readDefinition, readResult, readSecrets } from './definition.ts';
+import { isElsewhere, sourceId, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
+import {
+  createFilter,
+  forgottenReturn,
+  isSecret,
+  type OwnDefinition,
+  readDefinition,
+  readResult,
+} from './definition.ts';
 import { framesOf, importedPlaceOf, isOfModule, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
 import type { Filter } from './public-types.ts';
@@ -37,7 +44,7 @@ export const custom = defineFilter({
     try {
       const definition = readDefinition(await loadModule({ file, text }));
       const { results = [] } = definition;
-      secrets = readSecrets(definition, spec.spec, (valueFrom) => secretText(scope, valueFrom));
+      secrets = readSecrets(definition, spec.spec, scope);
       const own = await createFilter(definition, { ...spec.spec, ...secrets }, scope);
       return new CustomInstance(own, { spec, scope, endReports, placed, results, readsBodies: bodyCall.test(text) });
     } catch (error) {
@@ -46,6 +53,22 @@ export const custom = defineFilter({
     }
   },
 });
+
+/** The texts of the fields that the module declares as secret, by name. No other field's reference is ever read. */
+function readSecrets(
+  { spec: fields = {} }: OwnDefinition,
+  given: Readonly<Record<string, unknown>>,
+  scope: FilterScope,
+): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(fields).flatMap(([name, field]) => {
+      const value = given[name];
+      if (!isSecret(field)) return [];
+      if (isElsewhere(value)) return [[name, secretText(scope, value.valueFrom)]];
+      return typeof value === 'string' ? [[name, value]] : [];
+    }),
+  );
+}
 
 /** Trims the text, because editors and `echo` add a line break. Refuses an empty key, with which anybody could sign. */
 function secretText(scope: FilterScope, valueFrom: ValueSource): string {

@@ -4,7 +4,7 @@
 // `jumpIf` may lead a refused request to a server.
 
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
-import { isAlwaysPublic, type PublicPathUse } from '#proxy/common/contract/logins/later-rules.ts';
+import { isAlwaysPublic, type PublicPathUse, publicPathUse } from '#proxy/common/contract/logins/later-rules.ts';
 import { compilePublicPaths } from '#proxy/common/contract/logins/public-paths.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { pause } from '#proxy/common/process/clock.ts';
@@ -161,7 +161,7 @@ class OidcAdaptor implements FilterInstance<Result> {
     if (!this.isPublic(ctx.sentTarget, ctx.sentAuthority)) return null;
     if (links === undefined || isAlwaysPublic(request)) return 'public';
     // With the claims of an earlier filter, the request can pass later rules without this login.
-    return ctx.verifiedClaims !== null ? 'public' : ctx.login.publicPathUse(links.stage);
+    return ctx.verifiedClaims !== null ? 'public' : publicPathUse(links.stage, ctx.login.routeStages());
   }
 
   private removeOwnFields(ctx: RequestContext, request: PipelineRequest): void {
