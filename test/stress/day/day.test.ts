@@ -1,5 +1,5 @@
-// A day of failures. The previous release serves sites.ts on three nodes, and is upgraded under traffic. Then failures
-// strike in pairs, in the order of plan.ts:
+// A day of failures. The previous release serves sites.ts on three nodes, and is upgraded, rolled back and upgraded again
+// under traffic. Then failures strike in pairs, in the order of plan.ts:
 //
 //   first failure ─ up to 5 s ─ second failure ─ 35 to 70 s, until both are named ─ both end ─ recovery ─ verdict
 //
@@ -40,7 +40,9 @@ it('a day of failures costs only the hosts that they concern', { timeout: 0, ret
   }).finally(() => expect(faults.slice(-9)).toEqual([]));
 
   const day = new Day({ gateway, sites, clients, logs });
-  await day.upgrade();
+  await day.changeVersion(`upgrade from ${settings.previous.tag}`, () => gateway.upgrade());
+  await day.changeVersion(`rollback to ${settings.previous.tag}`, () => gateway.rollBack());
+  await day.changeVersion('second upgrade', () => gateway.upgrade());
   const covered = new Set<string>();
   for (const step of plan(settings, () => day.minute)) {
     if (step === 'memory') await day.compareMemory();
@@ -87,11 +89,9 @@ class Day {
     return this.firstFailure === null ? 0 : (Date.now() - this.firstFailure) / 60_000;
   }
 
-  upgrade(): Promise<void> {
-    const { gateway } = this.parts;
-    return this.step(`upgrade from ${settings.previous.tag}`, async () => {
-      await gateway.upgrade();
-      await gateway.settled();
+  changeVersion(title: string, runHelm: () => Promise<string>): Promise<void> {
+    return this.step(title, async () => {
+      await runHelm();
       await this.recover();
     });
   }

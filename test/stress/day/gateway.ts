@@ -61,6 +61,11 @@ export class Gateway {
     return this.helm(['upgrade', 'easegress', chartFolder, '--reset-then-reuse-values', '--set-string', tag]);
   }
 
+  /** Returns to the revision before the upgrade. */
+  rollBack(): Promise<string> {
+    return this.helm(['rollback', 'easegress']);
+  }
+
   async pods(): Promise<Pod[]> {
     const query = { labelSelector: 'app.kubernetes.io/component in (operator,proxy)' };
     const list = await this.api.request({ path: `/api/v1/namespaces/${this.namespace}/pods`, query });
