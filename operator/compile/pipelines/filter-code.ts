@@ -31,10 +31,13 @@ export function moduleRefusal(
   return diagnostic('ModuleNotAllowed', object, path, message);
 }
 
-/** The word `secret`, or an import of other code than Node's modules and `easegress/filter`. */
+/** Matches the word `secret`, or an import that could bring in the declaration of a secret field. */
 const secretOrImport = /\bsecret\b|\b(?:import|require)\s*\(|\b(?:from|import)\s*['"](?!node:|easegress\/filter['"])/;
 
-/** Only proxies load a module, so the operator can merely rule out that the module declares a field as secret. */
+/**
+ * Whether the module of a Custom filter may declare a field with `secret: true`. The operator never runs modules, so this
+ * function searches the module's text, and returns true when in doubt.
+ */
 export function mayDeclareSecrets(base64: string): boolean {
   const bytes = Buffer.from(base64, 'base64');
   try {

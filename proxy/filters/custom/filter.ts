@@ -54,7 +54,7 @@ export const custom = defineFilter({
   },
 });
 
-/** The texts of the fields that the module declares as secret, by name. No other field's reference is ever read. */
+/** Returns the value of each field with `secret: true`, by field name. Only these fields have `valueFrom` resolved. */
 function readSecrets(
   { spec: fields = {} }: OwnDefinition,
   given: Readonly<Record<string, unknown>>,
