@@ -14,7 +14,7 @@ import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
-import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
+import type { SourcedText, ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Regexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { Forwarder, ForwarderSettings, PoolHandle, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Edge } from './edge.ts';
@@ -266,6 +266,8 @@ export interface FilterScope {
   value(field: SourcedText): string;
   /** Like value(), but for binary data. */
   bytes(field: SourcedText): Buffer;
+  /** False if the operator could not supply the source. That only happens to the settings of a user's module. */
+  hasValue(source: ValueSource): boolean;
   /** Absolute path of the file that a `sourced` field names; `` for other sources. Only while `create` runs. */
   fileOf(field: SourcedText): string;
   /**

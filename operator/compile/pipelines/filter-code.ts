@@ -31,20 +31,23 @@ export function moduleRefusal(
   return diagnostic('ModuleNotAllowed', object, path, message);
 }
 
+const secretDeclaration = /\bsecret['"]?\s*:\s*(?:true|!0)\b/;
 /** Matches the word `secret`, or an import that could bring in the declaration of a secret field. */
 const secretOrImport = /\bsecret\b|\b(?:import|require)\s*\(|\b(?:from|import)\s*['"](?!node:|easegress\/filter['"])/;
 
 /**
- * Whether the module of a Custom filter may declare a field with `secret: true`. The operator never runs modules, so this
- * function searches the module's text, and returns true when in doubt.
+ * Whether the module of a Custom filter declares a field with `secret: true`. The operator never runs modules, so this
+ * function searches the module's text. That text does not show a declaration that is computed, or is part of a package.
  */
-export function mayDeclareSecrets(base64: string): boolean {
+export function declaresSecrets(base64: string): 'yes' | 'no' | 'unknown' {
   const bytes = Buffer.from(base64, 'base64');
   try {
-    return secretOrImport.test(isBundle(bytes) ? unpack(bytes).code : fileText(bytes));
+    const code = isBundle(bytes) ? unpack(bytes).code : fileText(bytes);
+    if (secretDeclaration.test(code)) return 'yes';
+    return secretOrImport.test(code) ? 'unknown' : 'no';
   } catch {
     // Proxies report the damaged bundle.
-    return true;
+    return 'unknown';
   }
 }
 

@@ -20,7 +20,7 @@ import { type FolderValue, namedFileKey } from '#operator/resources/named-file.t
 import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { Source } from '../engine/emit.ts';
-import { compiledPolicy, mayDeclareSecrets, moduleRefusal } from './filter-code.ts';
+import { compiledPolicy, declaresSecrets, moduleRefusal } from './filter-code.ts';
 import { refusal } from '../tenancy/grants.ts';
 import type { Reader } from '../engine/graph.ts';
 import { find, namedFiles, type Place } from '../engine/inputs.ts';
@@ -141,6 +141,9 @@ function withCompiledPolicy(
   return { ...taken, spec: { ...spec, [field]: { valueFrom } }, values: { ...taken.values, [id]: found } };
 }
 
+/** Only a proxy, which runs the module, knows whether such a field is secret. The proxy then fails the filter's requests. */
+const effectIfSecret = ', so requests get 500 if the module declares this field as secret';
+
 const sourcesOfSpec = memoizedWalk(sourcesIn);
 
 function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean): TakenValues {
@@ -152,7 +155,8 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
   // A module precedes its settings. Without a secret field, a `valueFrom` among those settings is the module's own data.
   let moduleValue: FoundValue | undefined;
   for (const { path, source, byText, holder } of uses) {
-    if (moduleValue !== undefined && !mayDeclareSecrets(moduleValue.base64)) break;
+    const isReference = moduleValue === undefined ? 'yes' : declaresSecrets(moduleValue.base64);
+    if (isReference === 'no') break;
     const user = { origin: filter.source.origin, isCompiled, isModule: isModuleAt(filter.schema, path) };
     const { object } = filter.place;
     const field = `${filter.place.path}.${formatPath(path)}`;
@@ -160,7 +164,8 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
     const refused = user.isModule ? moduleRefusal(read, source, user.origin.namespace, place) : null;
     const found = refused ?? valueOf(read, source, user, place);
     if (!('cell' in found)) {
-      missing.push(byText === true ? { ...found, path: field } : found);
+      if (isReference === 'yes') missing.push(byText === true ? { ...found, path: field } : found);
+      else findings.push(diagnostic('SuspiciousValue', object, found.path, withOtherEffect(found, effectIfSecret)));
       continue;
     }
     values[sourceId(source)] = found;

@@ -9,7 +9,7 @@ import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipe
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { claimRejections } from '#proxy/common/process/contain.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
-import { isElsewhere, sourceId, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { isElsewhere, sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import {
   createFilter,
   forgottenReturn,
@@ -44,8 +44,11 @@ export const custom = defineFilter({
     try {
       const definition = readDefinition(await loadModule({ file, text }));
       const { results = [] } = definition;
-      secrets = readSecrets(definition, spec.spec, scope);
-      const own = await createFilter(definition, { ...spec.spec, ...secrets }, scope);
+      const given = secretFields(definition, spec.spec);
+      const closed = closedForMissingSecret(given, scope);
+      if (closed === null)
+        secrets = Object.fromEntries(given.map(([field, value]) => [field, secretText(scope, value)]));
+      const own = closed ?? (await createFilter(definition, { ...spec.spec, ...secrets }, scope));
       return new CustomInstance(own, { spec, scope, endReports, placed, results, readsBodies: bodyCall.test(text) });
     } catch (error) {
       endReports();
@@ -54,26 +57,35 @@ export const custom = defineFilter({
   },
 });
 
-/** Returns the value of each field with `secret: true`, by field name. Only these fields have `valueFrom` resolved. */
-function readSecrets(
-  { spec: fields = {} }: OwnDefinition,
-  given: Readonly<Record<string, unknown>>,
-  scope: FilterScope,
-): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(fields).flatMap(([name, field]) => {
-      const value = given[name];
-      if (!isSecret(field)) return [];
-      if (isElsewhere(value)) return [[name, secretText(scope, value.valueFrom)]];
-      return typeof value === 'string' ? [[name, value]] : [];
-    }),
-  );
+type SecretField = readonly [name: string, value: SourcedText];
+
+/** Returns the given fields that have `secret: true`. Only these fields have `valueFrom` resolved. */
+function secretFields({ spec: fields = {} }: OwnDefinition, given: Readonly<Record<string, unknown>>): SecretField[] {
+  return Object.entries(fields).flatMap(([name, field]) => {
+    const value = given[name];
+    return isSecret(field) && (typeof value === 'string' || isElsewhere(value)) ? [[name, value] as const] : [];
+  });
 }
 
-/** Trims the text, because editors and `echo` add a line break. Refuses an empty key, with which anybody could sign. */
-function secretText(scope: FilterScope, valueFrom: ValueSource): string {
-  const text = fileText(scope.bytes({ valueFrom })).trim();
-  if (text === '') throw new Error(`${sourceId(valueFrom)} is empty; store the value there`);
+/**
+ * Returns a filter that fails every request if the source of a secret field is missing, and otherwise null. Refusing the
+ * build instead would keep the previous version in use, with the text of a deleted Secret.
+ */
+function closedForMissingSecret(fields: readonly SecretField[], scope: FilterScope): Filter | null {
+  const missing = fields.find(([, value]) => isElsewhere(value) && !scope.hasValue(value.valueFrom));
+  if (missing === undefined) return null;
+  return {
+    handle() {
+      throw new Error(`the \`valueFrom\` of \`spec.${missing[0]}\` cannot be read; see the warnings of the pipeline`);
+    },
+  };
+}
+
+/** Trims a source's text, because editors and `echo` add a line break. Refuses an empty key, with which anybody could sign. */
+function secretText(scope: FilterScope, value: SourcedText): string {
+  if (typeof value === 'string') return value;
+  const text = fileText(scope.bytes(value)).trim();
+  if (text === '') throw new Error(`${sourceId(value.valueFrom)} is empty; store the value there`);
   return text;
 }
 

@@ -4,7 +4,7 @@ import { eventSeries, meterSeries } from '#proxy/common/contract/filter-schema.t
 import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
-import { pathId, sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { pathId, sourceId, type SourcedText, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
 import {
   currentVersionOf,
@@ -165,6 +165,10 @@ export class BuiltScope implements FilterScope {
     const value = this.values?.get(id);
     if (value === undefined) throw new Error(`no value for ${id}`);
     return value;
+  }
+
+  hasValue(source: ValueSource): boolean {
+    return this.values?.has(sourceId(source)) === true;
   }
 
   fileOf(field: SourcedText): string {

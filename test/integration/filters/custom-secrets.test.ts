@@ -54,6 +54,32 @@ it('passes a `valueFrom` without a target to a module that declares no secret fi
   expect(world.findings('Pipeline own')).toEqual([]);
 });
 
+it('passes a `valueFrom` without a target to a module that only mentions a secret', async () => {
+  const plain = `// Looks up a secret.\n${module.replaceAll('secret: true, ', '')}`;
+  await using world = await start({ map: reference }, secret(canary, 'other'), plain);
+  expect(await specIn(world)).toMatchObject({ map: reference });
+});
+
+it('fails the requests while the Secret of a computed declaration is missing, whatever `jumpIf` says', async () => {
+  allowLoggedError(/`spec.url` cannot be read/);
+  const computed = module.replaceAll('secret: true', 'secret: Date.now() > 0');
+  const filters = [own({ url: reference }), { name: 'open', kind: 'Mock', rules: [{ code: 200 }] }];
+  const flow = [{ filter: 'own', jumpIf: { responded: 'open' } }, { filter: 'open' }];
+  await using world = await start({ url: reference }, secret(canary), computed);
+  expect(await specIn(world)).toMatchObject({ url: canary });
+  expect(world.findings('Pipeline own')).toEqual([]);
+
+  await world.write('web.yaml', manifest(server('web', port, [route('/', 'own')]), pipeline('own', filters, { flow })));
+  expect((await world.get(port, '/')).status).toBe(200);
+  await world.remove('secret.yaml');
+  expect((await world.get(port, '/')).status).toBe(500);
+  expect(world.findings('Pipeline own')).toEqual([
+    'SuspiciousValue spec.filters[0].spec.url.valueFrom.secretKeyRef.name',
+  ]);
+  await world.write('secret.yaml', secret(canary));
+  expect((await world.get(port, '/')).status).toBe(200);
+});
+
 it('gives a Secret to a field that an imported file declares', async () => {
   await using world = await start({ url: reference }, secret(canary), `export { default } from './lib.js';`);
   expect(await specIn(world)).toMatchObject({ url: canary });
