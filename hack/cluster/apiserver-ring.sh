@@ -11,8 +11,9 @@ if [ -n "${KUBECONFIG:-}" ]; then
 fi
 hack/cluster/build.sh api-server >/dev/null
 hack/cluster/build.sh helm >/dev/null
-# Only slow tests use Helm 4.
-case "$*" in *--exclude*) ;; *) hack/cluster/build.sh helm4 >/dev/null ;; esac
-# Install these servers now, because the tests run in a namespace without a network.
-for name in microsocks etcd; do bash hack/install/test-servers/$name.sh >/dev/null; done
+# Install these programs now, because the tests run in a namespace without a network. Only slow tests use Helm 4 and Pebble.
+{
+  for name in microsocks etcd; do bash hack/install/test-servers/$name.sh; done
+  case "$*" in *--exclude*) ;; *) hack/cluster/build.sh helm4 && hack/install/test-servers/pebble.sh ;; esac
+} >/dev/null
 exec hack/cluster/pod-network.sh npx --no vitest run --project apiserver "$@"
