@@ -42,7 +42,9 @@ export async function measureScale({ dir, short }: Settings): Promise<Figure[]> 
   };
   return [
     added('at rest', 175, 'rest'),
-    added('at its peak', 245, 'peak'),
+    // One build peaks at either of two values about 40 MiB apart, depending on details as small as the path of its
+    // folder. The guard is set from the higher value.
+    added('at its peak', 290, 'peak'),
     {
       ...atMost(
         `one change among ${shown(3 * size)} Ingresses ÷ among ${shown(size)}`,
