@@ -41,8 +41,11 @@ async function startServing(gateway: Gateway, apps: readonly App[]) {
   return { operator, proxy, ready, all, rounds };
 }
 
-/** Memory is measured this long after the last response. The connections to all Pods are then idle but still open. */
-const restMs = 10_000;
+/**
+ * Memory is measured this long after the last response. A proxy only shrinks after ten seconds without a request. The
+ * connections to all Pods are idle by then, but still open.
+ */
+const restMs = 20_000;
 
 /** Concurrent requests. With fewer, they would wait for one another while a core is idle. */
 const askers = 64;
