@@ -160,6 +160,11 @@ describe('claims', () => {
     expect((await outer('/hooks/push')).status).toBe(302);
     expect((await outer('/hooks/push', await logInAtGateway(login, outer))).status).toBe(200);
   });
+
+  it('refuse a preflight that the login of another pipeline has passed as public', async () => {
+    const preflight = get('/hooks/push', 'shop.test', 'Origin: https://a.test', 'Access-Control-Request-Method: PUT');
+    expect((await world.ask(outerPort, preflight.replace('GET', 'OPTIONS'))).status).toBe(401);
+  });
 });
 
 describe('a public path', () => {
