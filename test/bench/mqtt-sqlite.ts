@@ -29,7 +29,9 @@ interface Broker {
   readonly port: number;
 }
 
-const [rounds, subscribers] = [5, 10];
+/** The CPU of single rounds differs by a fifth, which is more than the comparison with the last release allows. */
+const rounds = 11;
+const subscribers = 10;
 const rows: Readonly<Record<string, Load>> = {
   '200 publishers, 1 in flight each': { publishers: 200, window: 1, messages: 40_000 },
   '1 publisher, 1 in flight': { publishers: 1, window: 1, messages: 2000 },

@@ -60,31 +60,47 @@ export async function measureClosedLoop({ dir, rounds }: Settings): Promise<Figu
   ];
 }
 
-export async function measureBurst({ dir }: Settings): Promise<Figure[]> {
+export async function measureBurst({ dir, rounds }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
   await using gateway = await startWarm(dir, origin.port);
   const figures: Figure[] = [];
   for (const quota of [millicores, null]) {
     gateway.group.limitCpu(quota);
-    // The better run counts, because a capacity that is measured too low would make the burst too easy.
-    const runs = [await gateway.h2load('-c10 -m10 -D3'), await gateway.h2load('-c10 -m100 -D3')];
-    const capacity = Math.max(...runs.map(({ perSecond }) => perSecond));
-    const clients = Math.ceil((4 * capacity) / 100);
-    const sent = clients * 100;
-    const { requests, unexpected, socketErrors, perSecond } = await gateway.h2load(
-      `-c${clients} -m100 --rps=100 -n${sent}`,
-    );
-    const served = requests - unexpected - socketErrors;
+    // The capacity varies from one second to the next, and sets the size of the burst. So the median round counts.
+    const bursts: Burst[] = [];
+    while (bursts.length < rounds) bursts.push(await sendBurst(gateway));
+    const refusals = bursts.map(({ sent, served }) => (100 * (sent - served)) / sent);
+    const refused = refusals.toSorted((a, b) => a - b)[Math.floor(rounds / 2)] ?? Number.NaN;
+    const middle = bursts[refusals.indexOf(refused)];
+    if (middle === undefined) throw new Error('no burst was sent');
+    const { sent, served, seconds } = middle;
     const what = `four seconds of work within one, ${quota === null ? 'without a CPU limit' : `with ${quota}m of CPU`}`;
-    const [title, seconds] = [`${what}: requests refused`, served / perSecond];
-    const detail = `${shown(served)} of ${shown(sent)} served in ${shown(seconds, ' s')}`;
+    const title = `${what}: requests refused`;
+    const detail = `${shown(served)} of ${shown(sent)} served in ${shown(seconds, ' s')}; rounds: ${rangeOf(refusals)} %`;
     if (served === sent || seconds <= maxWaitSeconds) figures.push({ ...exactly(title, 0, sent - served), detail });
     else {
-      const figure = atMost(title, longBurstGuard, (100 * (sent - served)) / sent, ' %');
+      const figure = atMost(title, longBurstGuard, refused, ' %');
       figures.push({ ...figure, detail: `${detail}; the goal is 0, which bursts of over ${maxWaitSeconds} s miss` });
     }
   }
   return figures;
+}
+
+interface Burst {
+  readonly sent: number;
+  readonly served: number;
+  readonly seconds: number;
+}
+
+async function sendBurst({ h2load }: Awaited<ReturnType<typeof startWarm>>): Promise<Burst> {
+  // The better run counts, because a capacity that is measured too low would make the burst too easy.
+  const runs = [await h2load('-c10 -m10 -D3'), await h2load('-c10 -m100 -D3')];
+  const capacity = Math.max(...runs.map(({ perSecond }) => perSecond));
+  const clients = Math.ceil((4 * capacity) / 100);
+  const sent = clients * 100;
+  const { requests, unexpected, socketErrors, perSecond } = await h2load(`-c${clients} -m100 --rps=100 -n${sent}`);
+  const served = requests - unexpected - socketErrors;
+  return { sent, served, seconds: served / perSecond };
 }
 
 export async function measureExpensiveHost({ dir, rounds }: Settings): Promise<Figure[]> {
