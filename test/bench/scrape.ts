@@ -19,6 +19,8 @@ import { atMost, type Figure, median, ratioOf, type Settings, shown } from './fi
 
 const routes = 10_000;
 const roundSeconds = 5;
+/** The p99 of a saturated gateway differs severalfold between rounds, so a short run needs all these rounds too. */
+const rounds = 9;
 
 const hostNames = Array.from({ length: routes }, (_, index) => `h${index}.test`);
 
@@ -41,8 +43,7 @@ const manyRoutes: Peer = {
   },
 };
 
-export async function measureScrape({ dir, short }: Settings): Promise<Figure[]> {
-  const rounds = short ? 1 : 3;
+export async function measureScrape({ dir }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
   await using gateway = await startContestant(manyRoutes, {
     task: plainTask,
