@@ -8,23 +8,23 @@ import { startContestant } from '../compare/contestant.ts';
 import { isReady } from '../compare/first-seconds.ts';
 import { parseH2load, parseWrk, runGenerator } from '../compare/load.ts';
 import { startOrigin } from '../compare/origin.ts';
-import { atMost, exactly, type Figure, median, rangeOf, type Settings, shown } from '../figures.ts';
-import { easegressOne } from '../peers/easegress.ts';
+import { exactly, type Figure, median, noisyReleaseCheck, rangeOf, type Settings, shown } from '../figures.ts';
+import { easegressOne, releasedOne } from '../peers/easegress.ts';
 import { plainTask, secondHost } from '../peers/peer.ts';
 import { Cgroup } from './cgroup.ts';
 
 const millicores = 500;
-/** A proxy refuses a request that has waited this long, so a longer burst misses the goal of no refusals. */
-const maxWaitSeconds = 5;
-/** In percent. Up to 18 % have been measured. */
-const longBurstGuard = { guard: 22 };
 
 /** A gateway with one data thread in its own control group. It has served for some seconds without a quota. */
-async function startWarm(dir: string, upstreamPort: number, { flags = [] as string[], gzip = 0 } = {}) {
+async function startWarm(
+  dir: string,
+  upstreamPort: number,
+  { flags = [] as string[], gzip = 0, version = easegressOne } = {},
+) {
   await using stack = new AsyncDisposableStack();
   const group = stack.use(new Cgroup('cpu'));
-  const name = ['easegress', ...flags].join('');
-  const peer = group.around({ ...easegressOne, name, prepare: (args) => [...easegressOne.prepare(args), ...flags] });
+  const name = [version.name, ...flags].join('');
+  const peer = group.around({ ...version, name, prepare: (args) => [...version.prepare(args), ...flags] });
   const task = { ...plainTask, secondPort: upstreamPort, gzip: gzip || undefined };
   const { port, adminPort } = stack.use(await startContestant(peer, { task, dir, upstreamPort, cores: '1' }));
   stack.defer(() => group.limitCpu(null));
@@ -63,28 +63,28 @@ export async function measureClosedLoop({ dir, rounds }: Settings): Promise<Figu
 export async function measureBurst({ dir, rounds }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
   await using gateway = await startWarm(dir, origin.port);
+  await using release = await startWarm(dir, origin.port, { version: releasedOne });
   const figures: Figure[] = [];
   for (const quota of [millicores, null]) {
-    gateway.group.limitCpu(quota);
-    // The capacity varies from one second to the next, and sets the size of the burst. So the median round counts.
-    const bursts: Burst[] = [];
-    while (bursts.length < rounds) bursts.push(await sendBurst(gateway));
-    const refusals = bursts.map(({ sent, served }) => (100 * (sent - served)) / sent);
-    const refused = refusals.toSorted((a, b) => a - b)[Math.floor(rounds / 2)] ?? Number.NaN;
-    const middle = bursts[refusals.indexOf(refused)];
-    if (middle === undefined) throw new Error('no burst was sent');
-    const { sent, served, seconds } = middle;
-    const what = `four seconds of work within one, ${quota === null ? 'without a CPU limit' : `with ${quota}m of CPU`}`;
-    const title = `${what}: requests refused`;
-    const detail = `${shown(served)} of ${shown(sent)} served in ${shown(seconds, ' s')}; rounds: ${rangeOf(refusals)} %`;
-    if (served === sent || seconds <= maxWaitSeconds) figures.push({ ...exactly(title, 0, sent - served), detail });
-    else {
-      const figure = atMost(title, longBurstGuard, refused, ' %');
-      figures.push({ ...figure, detail: `${detail}; the goal is 0, which bursts of over ${maxWaitSeconds} s miss` });
+    for (const { group } of [gateway, release]) group.limitCpu(quota);
+    const [own, released]: [Burst[], Burst[]] = [[], []];
+    for (let round = 0; round < rounds; round++) {
+      const sent = await sizeOfBurst(gateway);
+      own.push(await sendBurst(gateway, sent));
+      released.push(await sendBurst(release, sent));
     }
+    const what = `four seconds of work within one, ${quota === null ? 'without a CPU limit' : `with ${quota}m of CPU`}`;
+    // A faster machine gets a larger burst, of which it serves a smaller share. So no fixed guard fits all machines.
+    const comparison = `${what}: requests served in %, beside ${releasedOne.name}`;
+    figures.push(
+      refusalsOf(what, own),
+      noisyReleaseCheck(comparison, own.map(servedPercent), released.map(servedPercent)),
+    );
   }
   return figures;
 }
+
+type WarmGateway = Awaited<ReturnType<typeof startWarm>>;
 
 interface Burst {
   readonly sent: number;
@@ -92,15 +92,30 @@ interface Burst {
   readonly seconds: number;
 }
 
-async function sendBurst({ h2load }: Awaited<ReturnType<typeof startWarm>>): Promise<Burst> {
+const servedPercent = ({ sent, served }: Burst): number => (100 * served) / sent;
+
+/** The capacity varies from one second to the next, and sets the size of the burst. So the median round counts. */
+function refusalsOf(what: string, bursts: readonly Burst[]): Figure {
+  const refusals = bursts.map((burst) => 100 - servedPercent(burst));
+  const middle = bursts[refusals.indexOf(median(refusals))];
+  if (middle === undefined) throw new Error('no burst was sent');
+  const { sent, served, seconds } = middle;
+  const detail = `${shown(served)} of ${shown(sent)} served in ${shown(seconds, ' s')}; rounds: ${rangeOf(refusals)} %`;
+  return { ...exactly(`${what}: requests refused`, 0, sent - served), detail };
+}
+
+/** Four seconds of work, in whole connections. */
+async function sizeOfBurst({ h2load }: WarmGateway): Promise<number> {
   // The better run counts, because a capacity that is measured too low would make the burst too easy.
   const runs = [await h2load('-c10 -m10 -D3'), await h2load('-c10 -m100 -D3')];
   const capacity = Math.max(...runs.map(({ perSecond }) => perSecond));
-  const clients = Math.ceil((4 * capacity) / 100);
-  const sent = clients * 100;
-  const { requests, unexpected, socketErrors, perSecond } = await h2load(`-c${clients} -m100 --rps=100 -n${sent}`);
-  const served = requests - unexpected - socketErrors;
-  return { sent, served, seconds: served / perSecond };
+  return 100 * Math.ceil((4 * capacity) / 100);
+}
+
+async function sendBurst({ h2load }: WarmGateway, sent: number): Promise<Burst> {
+  const { requests, unexpected, socketErrors, perSecond } = await h2load(`-c${sent / 100} -m100 --rps=100 -n${sent}`);
+  // The rate that h2load reports includes the refused requests.
+  return { sent, served: requests - unexpected - socketErrors, seconds: requests / perSecond };
 }
 
 export async function measureExpensiveHost({ dir, rounds }: Settings): Promise<Figure[]> {
