@@ -181,6 +181,14 @@ describe('what a route, an Ingress or a pool states', () => {
   });
 
   it.each([
+    ['an annotation', true, nginx('proxy-next-upstream', 'off')],
+    ['a rule', true, edgeRoute('r', { retry: { attempts: 0 } })],
+    ['an empty policy name in a pool', undefined, proxying({ retryPolicy: '' })],
+  ])('decides on the repeat after a new connection closes: %s gives isRetryOff %s', (_, isRetryOff, user) => {
+    expect(contentsOf(compiled([user])).map((content) => content.isRetryOff)).toEqual([isRetryOff]);
+  });
+
+  it.each([
     [undefined, undefined, true],
     [undefined, false, undefined],
     ['on', false, true],

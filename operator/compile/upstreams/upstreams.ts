@@ -266,8 +266,9 @@ function upstreamOf(
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.healthCheck`, fitted.warning));
   ineffective.push(...(fitted?.ineffective ?? []));
   const tls = around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values);
-  // In a file of Easegress, an empty name only means that the pool has no policy. Ingresses and routes have a scope.
-  const isRetryOff = pool.retryPolicy === '' && (!filter.imported || filter.scope !== undefined);
+  // Ingresses and routes, whose generated filters have a scope, switch retries off with an empty policy name. In a pool that
+  // a user has written, an empty name only means that the pool has no policy.
+  const isRetryOff = pool.retryPolicy === '' && filter.scope !== undefined;
   const content: UpstreamContent = {
     title: poolTitle(filter.name, use.role),
     servers,
