@@ -157,7 +157,8 @@
 {{- if and (eq $type "ClusterIP") (eq $proxy.service.externalTrafficPolicy "Local") (not $proxy.service.externalIPs) -}}
 {{- include "easegress.refuse" "proxy.service.externalTrafficPolicy is Local, which has no effect on a Service of type ClusterIP; set it to Cluster" -}}
 {{- end -}}
-{{- if and (eq $type "NodePort") $proxy.service.loadBalancerSourceRanges -}}
+{{- $ranges := without ($proxy.service.loadBalancerSourceRanges | default list) "0.0.0.0/0" "::/0" -}}
+{{- if and $proxy.service.enabled (eq $type "NodePort") $ranges -}}
 {{- include "easegress.refuse" "proxy.service.loadBalancerSourceRanges does not restrict a Service with proxy.service.type=NodePort; set that type to LoadBalancer, or move the ranges to the firewall of your nodes" -}}
 {{- end -}}
 {{- if and $proxy.service.healthCheckNodePort (or (ne $type "LoadBalancer") (ne $proxy.service.externalTrafficPolicy "Local")) -}}

@@ -42,15 +42,17 @@ it('keeps every Pod off other architectures, in each term of its own affinity to
 describe("a platform's values and the user's", () => {
   const renderOn = (platform: string, values: Values) =>
     renderText({ crds: { install: false }, ...values }, { valuesBefore: join(folder, `${platform}.yaml`) });
-  const aws = (annotations: Values, proxy: Values = {}): Values => {
+  const aws = (annotations: Values, proxy: Values = {}, service: Values = {}): Values => {
     const prefixed = Object.entries(annotations).map(([key, value]) => [
       `service.beta.kubernetes.io/aws-load-balancer-${key}`,
       value,
     ]);
-    return { proxy: { ...proxy, service: { annotations: Object.fromEntries(prefixed) } } };
+    return { proxy: { ...proxy, service: { ...service, annotations: Object.fromEntries(prefixed) } } };
   };
   const fromVpc = { proxyProtocolFrom: ['10.0.0.0/16'] };
   const header = { 'proxy-protocol': '*' };
+  const viaNodes = { ...header, 'nlb-target-type': 'instance' };
+  const ranges = { type: 'NodePort', loadBalancerSourceRanges: ['192.0.2.0/24'] };
   const ports = [
     { name: 'http', port: 80 },
     { name: 'https', port: 443, https: true, optionalProxyProtocolFrom: ['172.31.0.0/16'] },
@@ -67,6 +69,7 @@ describe("a platform's values and the user's", () => {
       aws({ 'proxy-protocol-per-target-group': '443' }, { ports }),
       /172.31.0.0\/16.*preserve_client_ip.enabled=true/,
     ],
+    ['eks', aws(viaNodes, fromVpc, { externalTrafficPolicy: 'Local' }), /10.0.0.0\/16.*preserve_client_ip/],
     ['eks', { operator: { pushPort: 8443 } }, /webhook.port is 8443, which is also operator.pushPort/],
     ['gke', { proxy: { service: { type: 'ClusterIP' } } }, /externalTrafficPolicy is Local.*ClusterIP/],
     ['aks', { proxy: { hostPort: { enabled: true } } }, /externalTrafficPolicy is Local.*ClusterIP/],
@@ -96,11 +99,16 @@ describe("a platform's values and the user's", () => {
     // The clients of an internal load balancer have private addresses too.
     ['eks', aws({ ...header, scheme: 'internal' }, fromVpc)],
     ['eks', aws(header, { proxyProtocolFrom: ['0.0.0.0/0'] })],
+    // With externalTrafficPolicy Cluster, kube-proxy replaces the client's address with that of the node.
+    ['eks', aws(viaNodes, fromVpc)],
+    ['eks', aws({ internal: 'true' }, {}, { type: 'ClusterIP' })],
     // A CDN sends the header, and the load balancer only passes it on.
     ['eks', aws({}, { proxyProtocolFrom: ['198.51.100.0/24'] })],
     ['eks', { webhook: { enabled: false }, operator: { pushPort: 8443 } }],
     ['openshift', { proxy: { podSecurityContext: { runAsUser: null } } }],
     ['node-ports', { proxy: { service: { type: 'LoadBalancer', loadBalancerSourceRanges: ['192.0.2.0/24'] } } }],
+    ['node-ports', { proxy: { service: { loadBalancerSourceRanges: ['0.0.0.0/0', '::/0'] } } }],
+    ['host-ports', { proxy: { service: { ...ranges, enabled: false } } }],
   ])('are accepted on %s if they agree: %j', async (platform, values) => {
     expect(await renderOn(platform, values)).toContain('kind: Deployment');
   });
