@@ -275,6 +275,7 @@ describe('the warning that strangers are admitted', () => {
       'the issuers of two tenants',
       [jwt(entraKeys, { iss: { values: ['https://sts.windows.net/7/', 'https://sts.windows.net/8/'] } })],
     ],
+    ['a user name at GitLab', [login(discoveryAt('https://gitlab.com')), claims(is('nickname'))]],
     ['a domain at Google', [jwt(googleKeys, is('hd'))]],
     [
       'a project of Firebase',

@@ -9,8 +9,8 @@ const commonClaims: ReadonlySet<string> = new Set(
   [
     // The token and its client.
     'aud azp appid client_id scope scp typ token_use ver acr amr',
-    // The profile of a user.
-    'email_verified phone_number_verified name given_name family_name nickname locale',
+    // The profile of a user. `nickname` is not listed, because GitLab puts the unique user name there.
+    'email_verified phone_number_verified name given_name family_name locale',
     // The jobs of GitHub Actions, GitLab CI, Buildkite and HCP Terraform.
     'ref ref_type ref_protected base_ref head_ref environment event_name workflow repository_visibility runner_environment',
     'ref_path environment_protected deployment_tier pipeline_source project_visibility user_access_level',
