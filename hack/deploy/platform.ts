@@ -22,7 +22,7 @@ export const ownPlatform: Platform = {
 
 /** Matches the `providerID` of a cloud. The excluded distributions and platforms also set that field, but have no load balancers. */
 const cloudProviders = /^(?!(?:rke2|k3s|k0s|talos|metal3|baremetalhost|vsphere|proxmox|nutanix|docker):)./;
-/** Helm lets `--set` win over every file, so only a file leaves the last word to the user's `--values`. */
+/** Helm lets `--set` win over every file, so a platform's values are passed as a file, which the user's `--values` override. */
 const valuesFile = (name: string): string[] => ['--values', `charts/easegress/platforms/${name}.yaml`];
 
 /** What is known of the nodes of a cluster that only adds them on demand. `server` is the URL of the API server. */

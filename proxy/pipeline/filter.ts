@@ -90,7 +90,10 @@ export interface UpstreamNote {
   /** Time until the response head or the failure. */
   readonly durationMs: number;
   readonly error: ProxyErrorCode | null;
-  /** An earlier send on a kept-alive connection that its server closed. `durationMs` includes it. Only for the access log. */
+  /**
+   * Set if the request was first sent on a kept-alive connection that the server then closed. The `durationMs` of this note
+   * includes that first send. Only the access log shows the first send as an attempt of its own.
+   */
   readonly lostSend?: LostSend | null;
 }
 

@@ -445,8 +445,9 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   }
 
   /**
-   * All attempts of a request share one free repeat, or else a request that crashes servers would crash two in each attempt.
-   * With retries switched off, only the repeat after a dead reused connection remains.
+   * Whether a request that a server may have received can be sent again without a Retry policy. All attempts of a request
+   * share one such repeat, because a request that crashes servers would otherwise crash two servers in each attempt. With
+   * retries switched off, mayRepeat() still allows the repeat after a reused connection has closed.
    */
   private get hasFreeRepeat(): boolean {
     return !this.repeated && this.callbacks.wasRepeated !== true && this.owner.content.isRetryOff !== true;

@@ -53,7 +53,7 @@ export interface FailedAttempt {
   readonly isLostRead?: boolean;
   /**
    * The server has closed a kept-alive connection after the request was sent. Healthy servers do that too, so only the
-   * access log shows this attempt, and metrics count it as part of the next one.
+   * access log shows this attempt, and metrics count the attempt as part of the next attempt.
    */
   readonly isKeepAliveRace?: boolean;
 }
@@ -77,8 +77,8 @@ export interface UpstreamCallbacks {
    */
   readonly hasStandby?: boolean;
   /**
-   * An earlier attempt has used the request's one free repeat for a closed connection. This call opens a new connection,
-   * so that it cannot lose a race with a server that closes an idle one.
+   * An earlier attempt has already sent the request twice because a connection closed, and a request gets only one such
+   * repeat. This call therefore opens a new connection: a server may close an idle connection just as the request is sent.
    */
   readonly wasRepeated?: boolean;
   /** There is a connection, and the request is being written to it. Called for each attempt, but not by a cache. */

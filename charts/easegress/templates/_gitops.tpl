@@ -1,7 +1,8 @@
 {{- /* Annotations for tools that render the chart without a cluster and apply the result themselves, such as Argo CD. */ -}}
 
 {{- /* Takes an object's annotations, and adds those that keep Argo CD and Flux's kustomize-controller from pruning the object.
-Both tools ignore `helm.sh/resource-policy` when they prune. Argo CD's annotations are lists, which may have the user's entries. */ -}}
+Both tools ignore `helm.sh/resource-policy` when they prune. The values of Argo CD's annotations are comma-separated lists,
+so the options are appended to those that the user has set. */ -}}
 {{- define "easegress.neverPruned" -}}
 {{- $annotations := merge (dict) . (dict "kustomize.toolkit.fluxcd.io/prune" "disabled") -}}
 {{- range $key, $option := dict "argocd.argoproj.io/sync-options" "Prune=false" "argocd.argoproj.io/compare-options" "IgnoreExtraneous" -}}

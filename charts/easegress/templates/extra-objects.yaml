@@ -20,7 +20,8 @@ Without a cluster (`helm template`, Argo CD) no object is a hook, because Argo C
 {{- $hooks = append $hooks $id }}
 {{- $hook := dict "helm.sh/hook" "post-install,post-upgrade,post-rollback" }}
 {{- $marks := merge (dict "meta.helm.sh/release-name" $.Release.Name "meta.helm.sh/release-namespace" $.Release.Namespace) $hook }}
-{{- /* Helm 3 never removes the annotation of the hook. This record makes Argo CD remove it when it takes over the release. */}}
+{{- /* Helm 3 never removes the annotation helm.sh/hook from the object. If last-applied-configuration lists that annotation,
+Argo CD removes the annotation when Argo CD takes over the release. */}}
 {{- $_ := set $marks "kubectl.kubernetes.io/last-applied-configuration" (dict "apiVersion" $object.apiVersion "kind" $object.kind "metadata" (dict "annotations" $hook) | toJson) }}
 {{- $metadata := dict "annotations" $marks "labels" (dict "app.kubernetes.io/managed-by" "Helm") }}
 ---

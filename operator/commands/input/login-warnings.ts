@@ -9,9 +9,9 @@ import { filtersOf, type RouteFilter, routesOf, type Units } from './route-filte
 const verifiedEmail = "email_verified: { values: ['true'] }";
 /** These claims describe a token or its program, so a condition on them is not meant for people. */
 const programClaims: ReadonlySet<string> = new Set(['iss', 'aud', 'azp', 'appid', 'client_id', 'typ', 'token_use']);
-/** The administrator of any tenant can give these claims any value. */
+/** At Entra ID, a stranger can open a tenant, and can then give these claims any value. */
 const claimsOfTenants: ReadonlySet<string> = new Set(['roles', 'wids', 'email', 'preferred_username', 'idtyp']);
-/** By the host of the issuer. */
+/** The condition that a warning suggests for admitting only one repository, by the host of the issuer. */
 const ownerConditions: Readonly<Record<string, string>> = {
   'token.actions.githubusercontent.com': 'repository: { values: [OWNER/NAME] }',
   'gitlab.com': 'project_path: { values: [GROUP/NAME] }',
@@ -70,7 +70,7 @@ function checkStrangers(filter: RouteFilter, all: readonly RouteFilter[]): void 
   // The conditions of the Validator that a login runs for tokens do not apply to sessions.
   const later = all.slice(index + 1).filter(({ isBearer }) => !isBearer);
   if (later.some(mayJudgeUsers)) return;
-  // After a jump, an earlier filter may be an alternative to this one.
+  // If the flow can jump over `filter`, an earlier filter may be an alternative to `filter`, so its conditions do not count.
   const earlier = filter.mayBeSkipped ? [] : all.slice(0, index).filter(({ isBearer }) => !isBearer);
   const claims = [...earlier, filter, ...later].flatMap((one) => one.restrictingClaims?.() ?? []);
   for (const provider of openProviders)

@@ -21,7 +21,7 @@ export function keepUdpPorts({ settings, leadership, log, run }: StartContext, c
   let failure = '';
   let isFinished = false;
   const reconcile = async (): Promise<void> => {
-    // Every installation may list this Service, but not get it.
+    // The operator's Role allows `list` for this Service in every installation, and does not allow `get`.
     const list = await client.request({ path: services, query: { fieldSelector: `metadata.name=${name}` } });
     const { metadata, spec } = (list as Json<V1ServiceList>).items[0] ?? {};
     const present = spec?.ports ?? [];
@@ -44,7 +44,7 @@ export function keepUdpPorts({ settings, leadership, log, run }: StartContext, c
     log.info({ service: name, ports: ports.map(({ port }) => port) }, 'set the UDP ports for HTTP/3');
   };
   const check = (): void => {
-    // The next leader may have HTTP/3 and add ports, so each term begins with a check.
+    // Another leader may run with HTTP/3 and add ports, so this replica checks again whenever it becomes the leader.
     if (!leadership.leading) isFinished = false;
     if (!leadership.leading || isFinished) return;
     reconcile().then(

@@ -23,9 +23,12 @@ export interface Authentication {
   readonly hasSeveralIssuers?: boolean;
   /** The names of the claims that it judges after an earlier filter has verified them. */
   readonly judgedClaims?: readonly string[];
-  /** The claims on which it has a condition that strangers cannot meet. This runs patterns, so only `validate` asks. */
+  /**
+   * The claims on which the filter has a condition that strangers cannot meet. Finding them runs the user's regular
+   * expressions, so this is a function that only `easegress validate` calls.
+   */
   readonly restrictingClaims?: () => readonly string[];
-  /** Its providers that anybody can join. It admits all of their users, unless a condition on a claim keeps them out. */
+  /** The filter's providers that anybody can join. All of their users pass, unless a condition on a claim refuses them. */
   readonly openProviders?: readonly OpenProvider[];
   /** The only host on which its logins work. */
   readonly onlyHost?: string | undefined;
@@ -39,7 +42,7 @@ export interface OpenProvider {
   /** The field that names the provider. */
   readonly field: string;
   readonly host: string;
-  /** Anybody can open a tenant there, and then chooses the names and roles of its users. */
+  /** Anybody can open a tenant at the provider, and can then choose the names and roles of that tenant's users. */
   readonly hasTenants?: boolean;
 }
 

@@ -80,7 +80,7 @@ class OidcAdaptor implements FilterInstance<Result> {
   private readonly sizeTrouble: (error: unknown) => void;
   /** Logs why the provider has refused a refresh. */
   private readonly refreshTrouble: (error: unknown) => void;
-  /** The provider's reasons for refusing to refresh these sessions, for the access log. */
+  /** For each session whose refresh the provider has refused, the provider's reason. The access log shows the reason. */
   private readonly refusalReasons = new WeakMap<Session, string>();
 
   constructor(spec: OidcSpec, scope: FilterScope, provider: Provider) {
@@ -257,7 +257,8 @@ class OidcAdaptor implements FilterInstance<Result> {
         return 'unavailable';
       }
       this.refusalReasons.set(former, error.message);
-      // Sessions end with `invalid_grant` every day. A warning about those would hide the refusals that need a person.
+      // Sessions end with `invalid_grant` every day. Warnings about that code would hide the refusals that an
+      // administrator must fix.
       if (error.code !== 'invalid_grant') this.refreshTrouble(error);
       return 'refused';
     }

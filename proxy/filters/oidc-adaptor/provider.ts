@@ -27,7 +27,7 @@ export const discoveryMs = 600_000;
 const maxRequests = 64;
 /** Matched against the issuer or the logout URL. */
 const cognito = /cognito-idp\.|\.amazoncognito\.com\//;
-/** Under a customer's own domain, only the path of the logout URL shows Okta. */
+/** Matched against the issuer and the logout URL. Under a customer's own domain, only the logout URL's path identifies Okta. */
 const okta = /\.okta(?:preview|-emea|-gov)?\.(?:com|mil)(?:[/ ]|$)|\/oauth2\/(?:\w+\/)?v1\/logout$/;
 /** Entra ID refuses a longer logout URL with AADSTS90015, and keeps its session. */
 const maxEntraUrl = 2000;
@@ -41,7 +41,7 @@ export interface Provider {
   refresh(session: Session, waitEnded: Promise<null> | null): Promise<Session>;
   /** For a session with `pendingUserInfo`. The result still has that field if UserInfo must be asked again. */
   refreshUserInfo(session: Session): Promise<Session>;
-  /** The provider's logout page, or else `postLogoutRedirectURI`. Null if neither can be used. */
+  /** The provider's logout page, or else `postLogoutRedirectURI`. Null if neither page can be used. */
   logoutPage(idToken: string, redirectURI: string): string | null;
 }
 
@@ -118,7 +118,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
 
   async function refresh(former: Session, waitEnded: Promise<null> | null): Promise<Session> {
     // Without the scopes, Entra ID refuses to refresh a token for the application's own API (AADSTS90009). Other providers
-    // refuse scopes that they have not granted at the login (RFC 6749 6).
+    // get no scopes, because they refuse a scope that they have not granted at the login (RFC 6749 6).
     const parameters = isEntraId(metadata.value) ? { scope: scopes.join(' ') } : {};
     const tokens = await limited(() =>
       client.refreshTokenGrant(configuration(), former.refresh?.token ?? '', parameters),
@@ -174,7 +174,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
   function logoutPage(idToken: string, redirectURI: string): string | null {
     const { issuer, end_session_endpoint: endpoint } = metadata.value ?? {};
     const { postLogoutRedirectURI: next } = spec;
-    // Without an ID token, Okta shows an error and keeps its session.
+    // Without an ID token, Okta's logout page shows an error and keeps the user logged in, so that page is skipped.
     if (endpoint === undefined || (idToken === '' && okta.test(`${issuer} ${endpoint}`)))
       return next === undefined ? null : new URL(next).href;
     const pageWith = (parameters: Record<string, string>): string =>
@@ -220,7 +220,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
   };
 }
 
-/** A tenant with a domain of its own still has Microsoft's host in some of these URLs. */
+/** Checks three URLs, because a tenant with a domain of its own has Microsoft's host in only some of its URLs. */
 function isEntraId(metadata: Metadata | null): boolean {
   return [metadata?.issuer, metadata?.token_endpoint, metadata?.end_session_endpoint].some(isEntraUrl);
 }

@@ -15,7 +15,7 @@ export interface CookieOptions<T> {
   readonly base: string;
   readonly marksName: string;
   readonly seal: CookieSeal;
-  /** The filter has a `logoutPath`. */
+  /** The filter has a `logoutPath`, so the cookies outlive their session by `keptForLogoutMs`. */
   readonly hasLogout?: boolean;
   /** Derives what requests need from a session. The result is cached with the session. */
   readonly prepare: (session: Session) => T;
@@ -29,7 +29,8 @@ const remembered = 4 * 1024 * 1024;
 const keyLength = 16;
 /**
  * How long cookies outlive their session. The user may still be logged in at the provider, and Okta's logout needs the ID
- * token. Proxies of all releases check the end of a session themselves, so such cookies admit nobody.
+ * token from the cookies. Proxies of all releases check the end of a session themselves, so the cookies of an ended session
+ * admit nobody.
  */
 const keptForLogoutMs = 7 * 86_400_000;
 

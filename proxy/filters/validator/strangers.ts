@@ -1,10 +1,11 @@
-// Which conditions on claims keep out the other customers of a provider that anybody can join.
+// Anybody can get a valid token from providers such as Google or GitHub Actions. This file decides which conditions on claims
+// keep such strangers out, so that `easegress validate` can warn of a route that has no such condition.
 
 import { openIssuerOf } from '#proxy/toolkit/credentials/open-providers.ts';
 import type { ValuesSpec } from './values-schema.ts';
 import { compileValues } from './values.ts';
 
-/** Every account has the accepted value of these claims, or can choose it. */
+/** A stranger can meet any condition on these claims, because all accounts share the value or can choose the value. */
 const commonClaims: ReadonlySet<string> = new Set(
   [
     // The token and its client.
@@ -18,7 +19,7 @@ const commonClaims: ReadonlySet<string> = new Set(
   ].flatMap((names) => names.split(' ')),
 );
 
-/** A pattern that matches one of these, such as `.+` or `:refs/heads/main$`, names no account. */
+/** Made-up values of a stranger's claims. A pattern that matches such a value, as `.+` or `:refs/heads/main$` does, is too wide. */
 const valuesOfStrangers = ['repo:qz/qz:ref:refs/heads/main', 'qz@qz.invalid', 'https://qz.invalid'];
 
 /** The names of the claims whose conditions a stranger cannot meet. */

@@ -94,8 +94,8 @@ export function prefixedDetail(prefix: string, detail: Detail): Detail {
 }
 
 /**
- * For a connection without TLS that has failed at a server that has never responded. Most TLS servers just close the
- * connection when they get plain HTTP, but so does a server that crashes, so the remedy is conditional.
+ * Describes the failure of a connection without TLS to a server that has never responded. Most TLS servers just close the
+ * connection when they get plain HTTP, but so does a server that crashes, so the text only suggests TLS.
  */
 export function perhapsTlsPort(problem: string): Detail {
   const text = 'if the port expects TLS, connect with TLS';

@@ -111,7 +111,7 @@ export function loggedCalls(run: PipelineRun): readonly UpstreamNote[] {
   return attempts.length > maxLoggedCalls ? attempts.slice(-maxLoggedCalls) : attempts;
 }
 
-/** Includes the sends that were lost on a closing keep-alive connection, which metrics do not count. */
+/** The attempts of a request, including each send on a kept-alive connection that the server closed. Metrics omit those sends. */
 export function allAttempts({ upstreams }: PipelineRun): readonly UpstreamNote[] {
   for (const { lostSend } of upstreams) if (lostSend) return upstreams.flatMap(withLostSend);
   return upstreams;

@@ -7,9 +7,9 @@ const openHosts =
   /^(?:accounts\.google\.com|(?:www|oauth2)\.googleapis\.com|(?:github|gitlab|discord|slack|x|twitter)\.com|token\.actions\.githubusercontent\.com|app\.terraform\.io|agent\.buildkite\.com|bitbucket\.org|codeberg\.org|huggingface\.co|appleid\.apple\.com|www\.(?:facebook|linkedin|amazon)\.com|id\.twitch\.tv|login\.(?:live|salesforce|yahoo)\.com)$/;
 /** The tenant of personal Microsoft accounts, by its name and by its ID. */
 const personalTenant = /^\/(?:consumers|9188040d-6c67-4c5b-b112-36a304b66dad)\//i;
-/** An enterprise at GitHub can have an issuer of its own, which only signs for its repositories. */
+/** An enterprise at GitHub can have an issuer of its own, which only signs tokens for that enterprise's repositories. */
 const enterpriseIssuer = /^https:\/\/token\.actions\.githubusercontent\.com\/[\w-]+$/;
-/** The keys of one service account at Google, or those of Firebase, whose audience is the project. */
+/** These keys at Google belong to one service account, or to Firebase, whose tokens name one project as their audience. */
 const serviceAccountKeys = /^https:\/\/www\.googleapis\.com\/(?:service_accounts|robot)\//;
 
 /** The host of `url` if anybody can log in there, and otherwise null. */
@@ -29,7 +29,10 @@ export function openIssuerOf(issuer: string): string | null {
   return enterpriseIssuer.test(issuer) ? null : openProviderOf(issuer.includes('://') ? issuer : `https://${issuer}`);
 }
 
-/** Null unless strangers can get tokens that have this issuer, or without an issuer these keys. `path` is the place of both. */
+/**
+ * The provider from which strangers can get accepted tokens, or null if there is no such provider. `issuer` decides if it is
+ * set, and otherwise `jwksUrl` does. `path` is the place of these two fields in the filter.
+ */
 export function openTokenSourceOf(
   { issuer = '', jwksUrl = '' }: { readonly issuer?: string | undefined; readonly jwksUrl?: string | undefined },
   path: string,

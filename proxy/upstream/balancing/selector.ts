@@ -78,7 +78,10 @@ export class Selector implements Balancer<Target> {
   private outliersVersion = 0;
   /** Requests in progress, by the id of their target. Idle targets have no entry. */
   private readonly loads = new Map<string, number>();
-  /** With `leastRequest`: the consecutive failures and responses of 400 or above, by endpoint. Null until there is one. */
+  /**
+   * With `leastRequest`: the number of consecutive failures of each endpoint, or null before the first failure. Every status
+   * of 400 or above counts, because a broken server that sends 404 at once would otherwise attract most requests.
+   */
   private failureRuns: Map<string, number> | null = null;
   private members: Members;
   private unhealthy: readonly string[] = [];

@@ -163,7 +163,7 @@ class PooledHttp2 implements Http2ClientOwner, IdleEntry {
     return tickets;
   }
 
-  /** The kernel accepts connections for a frozen server too, so the wait for SETTINGS has the connect timeout. */
+  /** The kernel accepts connections for a frozen server too, so the server's SETTINGS must arrive within the connect timeout. */
   awaitSettings(): void {
     const { deadlines } = this.pool.deps;
     const expire = (): void => this.connection.settingsTimedOut(deadlines.ms);

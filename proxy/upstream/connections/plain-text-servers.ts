@@ -1,12 +1,13 @@
 // Remembers the endpoints that have responded without TLS. If such a server closes a new connection, it has crashed or is
 // stopping, and the error must not suggest that its port expects TLS.
 //
-// All data threads share one bit for each hash of an endpoint. Bits are never cleared, and a collision only costs a hint.
+// All data threads share a table with one bit for each hash of an endpoint. Bits are never cleared. If two endpoints have
+// the same bit, an error message may lack the suggestion to use TLS, and nothing else changes.
 
 import { crc32 } from 'node:zlib';
 import type { Counters, OpenCounters } from '#proxy/common/process/counter-lease.ts';
 
-/** After 10,000 different endpoints, 7 % of the bits are set. */
+/** The size of the table, in words of 32 bits. After 10,000 different endpoints, 7 % of the bits are set. */
 const wordCount = 4096;
 
 export class PlainTextServers {

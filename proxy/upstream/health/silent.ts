@@ -7,7 +7,7 @@
 // Only requests cause probes, so an endpoint that is no longer used gets none.
 //
 // The kernel also accepts connections for a frozen process. An HTTP/2 connection is only ready once the server has sent its
-// SETTINGS, so the probe of such a server waits for the process as well.
+// SETTINGS, so the probe of an HTTP/2 server also waits for a reaction of the server's process.
 
 import type { Socket } from 'node:net';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
@@ -33,8 +33,9 @@ interface ProbeDeps extends ConnectDeps {
 interface ProbedTarget {
   /** A probe cannot reach an endpoint behind the company's HTTP proxy, so a request tries such an endpoint instead. */
   readonly isProxied: boolean;
+  /** A tenant chose the address, so the address must not be inside the cluster. */
   readonly outside: boolean;
-  /** False for a server that is only called with HTTP/2. */
+  /** Whether the server can get HTTP/1.1 upgrade requests. False for a server that is only called with HTTP/2. */
   readonly upgrades: boolean;
 }
 
@@ -166,8 +167,9 @@ export class SilentEndpoints {
 }
 
 /**
- * Half-closes the connection, to which a running server reacts by sending its SETTINGS or by closing, with or without TLS.
- * The returned function cancels the wait.
+ * Finds out whether the process behind an accepted connection is running, by half-closing the connection. A running HTTP/2
+ * server, with or without TLS, then sends its SETTINGS or closes the connection, and a frozen server does neither. The
+ * returned function cancels the wait.
  */
 function awaitProcess(socket: Socket, deadlines: DeadlineQueue, report: (isSilent: boolean) => void): () => void {
   const cancel = (): void => {

@@ -106,7 +106,7 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
     else this.callbacks.error(cause);
   }
 
-  /** The running attempt goes on with another connection. */
+  /** The running attempt has lost its connection and tries another. `idempotent` says that a server may have the request. */
   override repeated(attempt: FailedAttempt): void {
     this.wasRepeated ||= attempt.error?.retry === 'idempotent';
     super.repeated(attempt);

@@ -1,5 +1,6 @@
-{{- /* The operator needs this permission once more after proxy.http3 was switched off, to remove the UDP ports. Helm sees those
-ports in the cluster, and renders the permission again. Argo CD cannot see them, so it must not prune these objects. */ -}}
+{{- /* Lets the operator add the UDP ports of HTTP/3 to the proxies' Service. After proxy.http3 is switched off, the operator
+needs the permission once more, to remove those ports. Helm looks the ports up in the cluster, and renders the Role while they
+exist. Argo CD renders the chart without a cluster, so annotations keep Argo CD from pruning the Role and its binding. */ -}}
 {{- if and .Values.rbac.create (include "easegress.udpService" .) }}
 {{- $of := dict "root" . "component" "operator" }}
 {{- $name := printf "%s-udp-ports" (include "easegress.fullname" .) }}
