@@ -93,6 +93,8 @@ export class ClientExchange implements Body, BodySink {
   private switching: ResponseHead | null = null;
   private requestStopped = false;
   private sink: BodySink | null = null;
+  /** Kept for start(), because the body may fail, as by a timeout, while a filter still holds the response. */
+  private failure: ProxyError | null = null;
   private paused = false;
   private cpu: CpuAccount | null = null;
   private over = false;
@@ -187,8 +189,8 @@ export class ClientExchange implements Body, BodySink {
   start(sink: BodySink): void {
     this.cpu = currentAccount();
     this.sink = sink;
-    if (this.over) return;
-    if (!this.paused) this.connection.resume();
+    if (this.failure !== null) sink.error(this.failure);
+    else if (!this.over && !this.paused) this.connection.resume();
   }
 
   pause(): void {
@@ -336,7 +338,10 @@ export class ClientExchange implements Body, BodySink {
       this.observer.failed(error);
       return;
     }
-    if (!this.originEnded && !this.answered) this.sink?.error(error);
+    if (!this.originEnded && !this.answered) {
+      this.failure = error;
+      this.sink?.error(error);
+    }
     this.observer.done(error);
   }
 
