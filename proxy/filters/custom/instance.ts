@@ -70,7 +70,8 @@ export class CustomInstance implements FilterInstance, HookRunner {
       throw this.parts.placed(error);
     }
     const { responseFailure, request, ctx } = own;
-    const failure = responseFailure ?? request.readFailure;
+    // After a server has responded, a long request body is no longer buffered. Failing to read that body breaks nothing.
+    const failure = ctx.response === null ? request.readFailure : responseFailure;
     if (failure === null) return result;
     const code = codeOf(failure) === 'PayloadTooLarge' ? 'PayloadTooLarge' : 'FilterFailed';
     const { message } = this.parts.placed(unreplaced(failure));
@@ -92,8 +93,10 @@ export class CustomInstance implements FilterInstance, HookRunner {
 
   private runHook(own: OwnContext, change: ResponseFunction, response: PipelineResponse): Promise<void> | undefined {
     try {
-      const result = change(own.beginHook(response));
-      return result instanceof Promise || own.pendingRead !== null ? this.finishHook(result, own) : undefined;
+      const view = own.beginHook(response);
+      const result = change(view);
+      // The response does not need the request's body, so a synchronous function may read that body in the background.
+      return result instanceof Promise || view.reading !== null ? this.finishHook(result, own) : undefined;
     } catch (error) {
       throw this.parts.placed(error, this.prefix);
     }

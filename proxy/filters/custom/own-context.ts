@@ -96,7 +96,7 @@ export class OwnContext implements Context {
   // ── for the filter instance ──
 
   /** From now on, `response` and respond() refer to the response that the client is about to get. */
-  beginHook(response: PipelineResponse): Response {
+  beginHook(response: PipelineResponse): FinalResponse {
     // The server has had its chance to read the request, so an earlier failure of that body no longer matters.
     this.request.readFailure = null;
     return (this.lastResponse = new FinalResponse(response, this.request.method));

@@ -7,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { get, KeptConnection, post } from '#test/support/clients/answers.ts';
+import { edgeGateway, edgeRoute } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
@@ -58,8 +59,9 @@ const mask = async (response) => response.setBody((await response.text()).replac
 const tryMask = (response) => mask(response).catch(() => {});
 export default { results: ['jump'], create: (_, { name }) => ({ handle(ctx) {
   const mode = ctx.request.target.split('?')[1];
-  if (name === 'late') return mode === 'jump' ? tryMask(ctx.response).then(() => 'jump') : tryMask(ctx.response);
   if (mode === 'upload') return ctx.request.text().then(() => {}, () => {});
+  if (name === 'late') return mode === 'jump' ? tryMask(ctx.response).then(() => 'jump') : tryMask(ctx.response);
+  if (mode === 'audit') return ctx.onResponse(() => void ctx.request.text().catch(() => {}));
   if (mode === 'refuse') return ctx.request.text().then(() => {}, () => ctx.respond({ status: 400 }));
   if (mode === 'sync') return ctx.onResponse(({ headers }) => headers.set('X-Order', name));
   if (mode === 'unawaited') return ctx.onResponse((response) => void mask(response));
@@ -67,6 +69,8 @@ export default { results: ['jump'], create: (_, { name }) => ({ handle(ctx) {
     await turn();
     response.headers.append('X-Order', name);
     if (mode === 'reject' && name === 'own') throw new Error('no');
+    if (mode === 'slow' || mode === 'slowRead') await new Promise((resolve) => setTimeout(resolve, 600));
+    if (mode === 'slowRead') await response.text();
     if (mode === 'hang') await new Promise(() => {});
     if (mode === 'catch') await tryMask(response);
     else if (mode === 'replace') await mask(response).catch(() => response.setBody('too large'));
@@ -101,7 +105,9 @@ const pipelines = [
   ]),
 ];
 const hosts = ['plain', 'two', 'short', 'cached', 'late', 'branch'];
-const globalPort = await reservePort();
+const [globalPort, gatewayPort] = [await reservePort(), await reservePort()];
+const extensionRef = { group: 'easegress.megaease.com', kind: 'Pipeline', name: 'attached' };
+const filters = [{ type: 'ExtensionRef', extensionRef }];
 const world = await startWorld({
   operatorFlags: { 'ingress-ports': `${ingressPort},${await reservePort()}` },
   manifests: {
@@ -120,6 +126,9 @@ const world = await startWorld({
       server('global', globalPort, [route('/', 'global')], { globalFilter: 'all' }),
       pipeline('attached', [own()]),
       ...service('app', originPort),
+      edgeGateway(gatewayPort),
+      edgeRoute('app', { filters }),
+      edgeRoute('late', { filters, matches: [{ path: { value: '/endless-late' } }], timeouts: { request: '400ms' } }),
       ingress(
         'app',
         { ingressClassName: 'easegress', rules: [hostRule('ingress', { '/': 'app' })] },
@@ -133,11 +142,12 @@ afterAll(async () => {
   await Promise.all([world, sockets, grpc].map((each) => each[Symbol.asyncDispose]()));
 });
 
-const portOf = (host: string): number => ({ ingress: ingressPort, global: globalPort })[host] ?? port;
+/** The host `one` belongs to the HTTPRoute. */
+const portOf = (host: string): number => ({ ingress: ingressPort, one: gatewayPort, global: globalPort })[host] ?? port;
 const send = (host: string, target: string, ...fields: string[]) =>
   world.ask(portOf(host), get(target, host, ...fields));
 
-describe.each(['plain', 'ingress', 'global', 'branch', 'cached'])('on the route %s', (host) => {
+describe.each(['plain', 'ingress', 'one', 'global', 'branch', 'cached'])('on the route %s', (host) => {
   it.each([
     ['/', []],
     ['/gzip', []],
@@ -205,10 +215,10 @@ it('finishes a response with the version of the filter that the request began wi
 
 describe('a function that fails', () => {
   it('gives 500, which the outer functions see', async () => {
-    allowLoggedError('filter own: own.js:15: no');
+    allowLoggedError('filter own: own.js:16: no');
     const { status, body, headers } = await send('two', '/rejected?reject');
     expect([status, body, headers.get('x-order')]).toEqual([500, '', ['outer']]);
-    expect(JSON.stringify(await world.logged('/rejected'))).toContain('filter own: own.js:15: no');
+    expect(JSON.stringify(await world.logged('/rejected'))).toContain('filter own: own.js:16: no');
   });
 
   it('gives 500 after the timeout of its filter', async () => {
@@ -232,6 +242,11 @@ describe('a function that fails', () => {
     expect(JSON.stringify(line)).toContain('after a failed read, the filter must call `setBody` or `ctx.respond`');
   });
 
+  it("gives 500 if it reads the body after the route's timeout", async () => {
+    allowLoggedError('the response was not complete within its timeout');
+    expect(await send('one', '/endless-late?slowRead')).toMatchObject({ status: 500, body: '' });
+  });
+
   it('may replace the body or respond instead', async () => {
     expect(await send('plain', '/chunked?replace')).toMatchObject({ status: 200, body: 'too large' });
     expect(await send('plain', '/large?respond')).toMatchObject({ status: 502, body: 'sorry' });
@@ -247,8 +262,16 @@ describe('a function that fails', () => {
     expect((await world.ask(port, upload('refuse'))).status).toBe(400);
   });
 
+  it.each([
+    ['late', 'upload'],
+    ['plain', 'audit'],
+  ])('passes the response on %s if only a log has missed a request body that was sent (%s)', async (host, mode) => {
+    for (const body of ['a'.repeat(100_000), tooLarge.toString()])
+      expect(await world.ask(port, post(`/?${mode}`, body).replace('a.test', host))).toMatchObject({ body: page });
+  });
+
   it('gives 500 at once if it reads a request body that was sent and is too long to be kept', async () => {
-    allowLoggedError('own.js:20');
+    allowLoggedError('own.js:23');
     const upload = (body: string) => world.ask(port, post('/?sent', body).replace('a.test', 'plain'));
     expect([(await upload('hi')).body, (await upload('a'.repeat(100_000))).status]).toEqual(['hi', 500]);
   });
@@ -260,6 +283,12 @@ describe('a function that does not read', () => {
     connection.raw.send(get('/endless', 'plain'));
     await connection.raw.until(({ received }) => received.includes('data: 1'));
     expect(connection.raw.received).toContain('X-Order: own');
+  });
+
+  it("does not leave the client waiting if the route's timeout expires meanwhile", async () => {
+    await using connection = new KeptConnection(gatewayPort);
+    connection.raw.send(get('/endless-late/unread?slow', 'one'));
+    expect(JSON.stringify(await world.logged('/endless-late/unread'))).toContain('UpstreamTimeout');
   });
 
   it('lets a WebSocket pass', async () => {
