@@ -9,7 +9,7 @@ import { framesOf } from '#proxy/common/process/stacks.ts';
 import { importedPlaceOf, positionsIn } from './load-module.ts';
 
 export interface LoadedModule {
-  /** As in the manifest. */
+  /** As in the manifest. Empty if an error may come from any module, so that none must be named. */
   readonly name: string;
   /** Absolute path. */
   readonly file: string;
@@ -27,7 +27,8 @@ export function placedError(error: unknown, module: LoadedModule, secrets: reado
   const placed = new Error(prefix + parts.filter((part) => part !== '').join(': '));
   const frames = framesOf(callers.get(Object(error)) ?? error).flatMap((frame) => sourceFrame(frame, module) ?? []);
   // The log limits repeats by the first frame, so an error without frames must still differ from those of other modules.
-  placed.stack = [`Error: ${placed.message}`, ...(frames.length === 0 ? [file] : frames)].join('\n    at ');
+  const origin = name === '' ? 'an unknown module' : file;
+  placed.stack = [`Error: ${placed.message}`, ...(frames.length === 0 ? [origin] : frames)].join('\n    at ');
   return placed;
 }
 

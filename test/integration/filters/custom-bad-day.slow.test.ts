@@ -165,3 +165,20 @@ it('logs errors with their line and cause, without secrets, and for no other fil
   expect(reasonsOf(world, 'data thread ended')[0]?.['err']).toMatchObject({ message: 'lib.js:31: no: key <redacted>' });
   expect(JSON.stringify(world.logs)).not.toContain(secret);
 });
+
+it('names no module for a crash whose error has no frame in any', async () => {
+  allowLoggedError('data thread ended');
+  const [port, closed] = [await reservePort(), await reservePort()];
+  const manifests = {
+    'web.yaml': manifest(web(port, 'innocent', 'own'), custom('innocent'), custom('own')),
+    'innocent.js': 'export default { create: () => ({ handle() {} }) };',
+    'own.js': `import { connect } from 'node:net';
+      export default { create: () => ({ handle: () => void connect(${closed}, '127.0.0.1') }) };`,
+  };
+  await using world = await startWorld({ manifests, threads: 1 });
+  await world.get(port, '/own').catch(() => null);
+  await world.until('the thread has ended', () => reasonsOf(world, 'data thread ended').length > 0);
+  expect(reasonsOf(world, 'data thread ended')[0]?.['err']).toMatchObject({
+    stack: `Error: connect ECONNREFUSED 127.0.0.1:${closed}\n    at an unknown module`,
+  });
+});
