@@ -296,8 +296,8 @@ export class PipelineInstance implements RunningFlow {
   }
 }
 
-/** All codes except FilterFailed say that the request was at fault. */
-function errorCodeOf(thrown: unknown): ProxyErrorCode {
+/** The code for an error that a filter has thrown. All codes except FilterFailed say that the request was at fault. */
+export function errorCodeOf(thrown: unknown): ProxyErrorCode {
   if (thrown instanceof EffortError) return 'UriTooLong';
   if (thrown instanceof PathError) return 'BadRequest';
   return thrown instanceof ProxyError && thrown.code === 'PayloadTooLarge' ? thrown.code : 'FilterFailed';

@@ -5,8 +5,8 @@ import type { FilterPlace, PredictedResponse } from '#proxy/common/contract/repo
 import { type NodeContent, nodeName } from '#proxy/common/contract/units/flow.ts';
 import { isSidecarEndpoints } from '#proxy/common/contract/units/names.ts';
 import type { PathContent, PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
-import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
 import { functionSchema } from '#proxy/filters/function/schema.ts';
@@ -17,8 +17,9 @@ import { flowOf } from '#proxy/pipeline/assembly/build-flow.ts';
 import { declaredOver } from '#proxy/pipeline/bodies/limited-body.ts';
 import { Context, defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import { errorCodeOf } from '#proxy/pipeline/instance.ts';
 import { anyPath, fixedConfiguration, SharedState } from '#proxy/pipeline/shared-state.ts';
-import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import { type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { applyRoute, laterRewrite } from '#proxy/router/apply.ts';
@@ -186,8 +187,7 @@ class DryRun {
       beginEffort();
       outcome = outcomeOf(filter, this, Object.keys(node.jumpIf));
     } catch (error) {
-      if (!(error instanceof PathError || error instanceof ProxyError)) throw error;
-      this.latest = { ...ownResponse('BadRequest', 'filter'), by: place, reason: error.message };
+      this.latest = { ...ownResponse(errorCodeOf(error), 'filter'), by: place, reason: messageOf(error) };
       return { ...passes, result: 'failed' };
     }
     if (isForwarder(filter)) return { ...outcome, result: this.forward(filter, place) };

@@ -62,6 +62,10 @@ beforeAll(async () => {
   const setHeader = { name: 'set', kind: 'RequestAdaptor', header: { set: { 'X-Role': 'guest' } } };
   const printHeader = { name: 'print', kind: 'RequestAdaptor', template: 'header: { set: { X-Role: {{ "guest" }} } }' };
   const forGuests = mock(402, { headers: { 'X-Role': { exact: 'guest' } } });
+  const costlyStep = {
+    when: [{ value: '$http_x_long', matches: '(.*a){1,90}b$' }],
+    do: [{ respond: { status: 403 } }],
+  };
   const filters = {
     mock: [mock(201)],
     late: [proxy, mock(202)],
@@ -72,6 +76,7 @@ beforeAll(async () => {
     built: [{ name: 'build', kind: 'ResponseBuilder', template: 'statusCode: {{ 410 }}' }],
     old: [{ name: 'move', kind: 'Redirector', match: '^/old', replacement: '/new', statusCode: 307 }, proxy],
     silent: [setHeader],
+    costly: [{ name: 'rules', kind: 'Rewriter', steps: Array.from({ length: 20 }, () => costlyStep) }, proxy],
   };
   const requestRedirect = { statusCode: 301, path: { type: 'ReplacePrefixMatch', replacePrefixMatch: '/new' } };
   const matching = (value: string) => ({ matches: [{ path: { value } }] });
@@ -212,6 +217,13 @@ it('runs no template, and names the filter that has one', async () => {
 it('keeps `status` and the exit code for a request that a filter refuses', async () => {
   const { code, out } = await explained(`office:${ports.ingress}/`, '-o', 'json');
   expect({ code, ...JSON.parse(out).answers[0] }).toMatchObject({ code: 0, status: null, prediction: { status: 403 } });
+});
+
+it('keeps `status` and the exit code for a request on which a filter throws', async () => {
+  const header = `X-Long: ${'a'.repeat(7000)}`;
+  const { code, out } = await explained(`own:${ports.own}/costly`, '--header', header, '-o', 'json');
+  const { status } = await ask(ports.own, get('/costly', 'own', header));
+  expect([code, status, JSON.parse(out).answers[0]]).toMatchObject([0, 414, { status: null, prediction: { status } }]);
 });
 
 it('says which address it has assumed, and shows the names of units on request', async () => {
