@@ -42,7 +42,7 @@ import { Tokens } from './tokens.ts';
 
 interface Start {
   readonly events: readonly ObjectEvent[];
-  readonly settings: OperatorSettings & { readonly trustedPeers: string };
+  readonly settings: OperatorSettings & { readonly realIpFrom: string; readonly trustedPeers: string };
   readonly tests: readonly Test[];
   /** How stand-ins answer the requests that filters make while they start. */
   readonly scripts: readonly Script[];
@@ -109,6 +109,7 @@ export class TestGateway implements AsyncDisposable {
       `--admin=${loopback}:0`,
       '--access-log=off',
       '--waf-timeout=1m',
+      `--real-ip-from=${settings.realIpFrom}`,
       `--trusted-peers=${settings.trustedPeers}`,
     ];
     const proxy = await startProxy(readProxySettings(flags, {}), {

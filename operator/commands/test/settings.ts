@@ -17,10 +17,14 @@ export const testSettings = z
       .prefault('10s')
       .describe('time for each request'),
     showSteps: switchField.prefault('false').describe('print the calls of steps also for the tests that pass'),
-    trustedPeers: z
+    realIpFrom: z
       .string()
       .default('')
       .describe('as for `run`; with 127.0.0.1, X-Forwarded-For sets the client address'),
+    trustedPeers: z
+      .string()
+      .default('')
+      .describe('as for `run`; with 127.0.0.1, all forwarding headers of a test are trusted'),
     ...commandFields,
   })
   .omit({ kubernetes: true, kubeconfig: true, context: true, namespace: true, release: true })

@@ -144,6 +144,15 @@ it('runs attached filters, and signs tokens for them', async () => {
   expect(out).toContain('3 passed, 0 failed');
 });
 
+it.each(['--real-ip-from', '--trusted-peers'])('takes the client address from a header with %s', async (flag) => {
+  const annotations = { 'nginx.ingress.kubernetes.io/allowlist-source-range': '192.0.2.0/24' };
+  const objects = manifest(ingress('web', { rules: [hostRule('web.localhost', { '/': 'web' })] }, { annotations }));
+  const curl = 'curl http://web.localhost:8080/';
+  const tests = `${curl}\n  403\n${curl} -H X-Forwarded-For:192.0.2.1\n  from server web\n`;
+  const { out } = await test(shop({ 'shop.yaml': objects, 'shop.tests': tests }), '.', flag, '127.0.0.1');
+  expect(out).toContain('2 passed, 0 failed');
+});
+
 it('expects the verdict of a firewall that only detects', async () => {
   const sample = readFileSync(path.join(root, 'config/samples/filters/waf.yaml'), 'utf8').replaceAll(/^#.*\n/gm, '');
   const tests = [
