@@ -115,7 +115,7 @@ export interface AbortListener {
 /** `R` stands for the results that the filter's schema declares. */
 export type HandleResult<R extends string = string> = R | '' | Promise<R | ''> | Deferred<R | ''>;
 
-/** If it returns a promise, the other hooks and the client wait for that promise. The hook must limit that time itself. */
+/** If a hook returns a promise, the other hooks and the client wait for it. The hook must limit that time itself. */
 export type ResponseHook = (response: PipelineResponse) => unknown;
 
 /** The paths that the request's route matches. Fields that the route does not set are `` or null. */

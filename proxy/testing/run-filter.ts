@@ -23,7 +23,7 @@ type Content = Pick<PipelineResponse, 'headers' | 'body'>;
 
 /** The default of the field `timeout`. */
 const timeoutMs = 30_000;
-/** A test may fake the timers for its filter. */
+/** The real timers are saved at load, so that the timeout still works in a test that fakes timers. */
 const { setTimeout, clearTimeout } = globalThis;
 
 export const runFilter: typeof Public.runFilter = async (exported, input, { spec = {}, ...options } = {}) => {
@@ -44,7 +44,7 @@ export const startFilter: typeof Public.startFilter = async (exported, { spec = 
     scope: { name: 'test', now: () => performance.now(), timer, waitUntil: (work) => void (disposal = work) },
     timeoutMs,
     results: definition.results ?? [],
-    // Only this part of the module's source is known here.
+    // The instance searches the source for reads of bodies. A test only has the source of `create`, not of the whole module.
     code: exported.create.toString(),
     placed: asError,
     warn(mistake) {

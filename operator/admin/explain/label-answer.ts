@@ -11,7 +11,7 @@ import type { ListenerAnswer } from './request.ts';
 
 type Labelled = ListenerAnswer & { readonly live?: StatesPage };
 
-/** Lines of text still have the names of units. withUnitLabels() replaces those. */
+/** The result still has the names of units inside its sentences. The caller replaces those with withUnitLabels(). */
 export function withConsoleLabels<Answer extends Labelled>(answer: Answer, units: Units): Answer {
   const { pipeline, live, rivals } = answer;
   const index = indexPools(units);
@@ -40,7 +40,7 @@ export function withConsoleLabels<Answer extends Labelled>(answer: Answer, units
   };
 }
 
-/** The entries of `flow`, at the same positions. */
+/** Returns one label for each entry of `flow`, in the same order. */
 export function labelledFlow({ name, flow, through = [], after = [] }: ExplainedPipeline, units: Units): string[] {
   const own = flow.length - after.length;
   return flow.map((entry, index) => {
@@ -48,7 +48,7 @@ export function labelledFlow({ name, flow, through = [], after = [] }: Explained
     const text = withFilterLabels([units.get(attached ?? name) ?? []].flat(), entry);
     if (attached === undefined) return text;
     const filters = text.slice(text.indexOf(' [') + 2, -1);
-    // The parts into which attached objects split the filters of a route are no objects of their own.
+    // Attached objects split a route's generated filters into several pipelines, which users have not named.
     return units.get(attached)?.filterOrigins === undefined ? `${unitLabel(units, attached)} [${filters}]` : filters;
   });
 }

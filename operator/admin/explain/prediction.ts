@@ -25,7 +25,7 @@ export interface Prediction extends PredictedResponse {
   readonly reason: string;
   readonly by: NamedPlace | null;
   readonly unless: readonly NamedPlace[];
-  /** Set if the request has forwarding headers. Only a proxy knows from which peers it believes them. */
+  /** Set if the request has forwarding headers. The prediction ignores them, because only proxies know the trusted peers. */
   readonly assumption?: string;
 }
 
@@ -45,7 +45,7 @@ export function predictionOf(
     origin: filterText(sources.units.get(place.pipeline), place.filter, place.step),
   });
   const { status, prediction } = answer;
-  // The operator knows better why it has generated a refusal, as for a rule without a backend.
+  // For a refusal that compile has generated, as for a rule without a backend, `answer` has the more precise reason.
   const isRefined = prediction?.cause === 'filter' && prediction.status === status && status !== null;
   const predicted: PredictedResponse =
     prediction === undefined || isRefined || answer.isRelayed === true
@@ -83,7 +83,7 @@ export function predictionText({ status, reason }: Prediction): string {
   return status === null ? reason : withStatus(status, reason);
 }
 
-/** Null if the router's answer says it. */
+/** The reason for the predicted response. Null if the router's own answer already gives the reason. */
 function reasonOf({ status, cause, reason }: PredictedResponse, origin: string, ip: string): string | null {
   switch (cause) {
     case 'listed':

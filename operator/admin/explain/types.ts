@@ -69,7 +69,7 @@ export interface WhyAnswer {
   /** What the client gets, including the responses of filters. `texts` name the `objects`. */
   readonly prediction: {
     readonly status: number | null;
-    /** The first sentence is empty if `summary` says it. Each further one names a filter that may still respond. */
+    /** The first sentence gives the response, and is empty if `summary` does. Each further one names a filter that may respond. */
     readonly texts: readonly [decided: string, ...unless: string[]];
     readonly objects: readonly Origin[];
   };

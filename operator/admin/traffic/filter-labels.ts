@@ -10,10 +10,10 @@ import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { Problem } from './page.ts';
 
 const maxFields = 6;
-/** The label of what all Ingresses or routes of a kind get, whatever their authors write. */
+/** The label of filters and steps that come from no annotation or field, because every Ingress or route gets them. */
 const builtIn = 'built-in rules';
 
-/** Such as "`enable-cors`, `rewrite-target`". Null for a filter that a user has written, and so named. */
+/** Returns a label such as "`enable-cors`, `rewrite-target`". Null for a filter that a user has written and named. */
 export function filterLabel(pipeline: CompiledUnit | undefined, name: string): string | null {
   const origin = ownValue(pipeline?.filterOrigins, name);
   if (origin !== undefined) return fieldsText(origin.fields) || builtIn;
@@ -26,7 +26,7 @@ export function stepLabel(pipeline: CompiledUnit | undefined, name: string, step
   return fieldsText(ownValue(pipeline?.filterOrigins, name)?.steps?.[step] ?? []) || builtIn;
 }
 
-/** For a table: only the last part of each field, and nothing for built-in rules. Null as for filterLabel(). */
+/** A short label for tables, with the last part of each field. Empty for built-in rules, and null for a user's own filter. */
 export function briefLabel(pipeline: CompiledUnit | undefined, name: string): string | [] | null {
   const { fields } = ownValue(pipeline?.filterOrigins, name) ?? {};
   if (fields === undefined) return filterLabel(pipeline, name);

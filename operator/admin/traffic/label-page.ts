@@ -16,7 +16,7 @@ export function withStateLabels(page: StatesPage, units: Units, index = indexPoo
     const setting = made?.settings?.fields.find(({ path }) => path[0] === settingOfState[state.kind]);
     const origin = setting && `see \`${setting.path[0]}\` of ${titleOf(setting.from)}`;
     const reason = [state.reason, origin].filter(Boolean).join('; ');
-    // The readers of the page refuse longer texts.
+    // The commands that read this page refuse a reason that is longer than `maxStateText`.
     return { ...state, pool: state.pool && poolLabel(index, pool), ...(reason.length <= maxStateText && { reason }) };
   });
   return { ...page, states };

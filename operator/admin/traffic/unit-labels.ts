@@ -14,7 +14,7 @@ import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { isOfRoute } from './filter-labels.ts';
 import { unitOf, type Units } from './names.ts';
 
-/** Such as `port 443`, `Ingress shop/web` or `Service shop/web:80`. */
+/** Returns a label such as `port 443`, `Ingress shop/web` or `Service shop/web:80`. */
 export function unitLabel(units: Units, name: string): string {
   const unit = units.get(name)?.unit;
   if (unit === undefined) return labelByName(name);
@@ -38,7 +38,7 @@ export function unitLabel(units: Units, name: string): string {
   return from === 'GlobalFilter' && unit.kind === 'pipeline' ? `${lastPartOfUnit(name)}Pipeline of ${object}` : object;
 }
 
-/** For a unit that is not at hand, as after a deletion. Only the names of some units say which object they come from. */
+/** Labels a unit of which only the name is known, as after a deletion. Returns that name if it does not contain the object's. */
 export function labelByName(name: string): string {
   const [, kind, key] = /^(?:rule|pipeline|upstream)\/([A-Z]\w*)\/([^/]+\/[^/#]+)/.exec(name) ?? [];
   const [, pipeline] = /^pipeline\/([^/A-Z]+\/(?!GENERATED-)[^/#]+)$/.exec(name) ?? [];
@@ -54,7 +54,7 @@ export function serverLabel(units: Units, name: string): string {
   return unitLabel(units, backend?.upstreams['pools[0]'] ?? name);
 }
 
-/** The name must not be part of a path or URL, and does not include the punctuation that follows it. */
+/** Matches the name of a unit in a sentence, without the punctuation after it. Parts of paths and URLs do not match. */
 const mention = new RegExp(String.raw`(?<![^\s(])(?:${Object.keys(unitKinds).join('|')})/[^\s,;()"]*[^\s,;()".:]`, 'g');
 
 export function withUnitLabels(units: Units, text: string): string {

@@ -35,7 +35,7 @@ export interface CommandHelp {
   readonly flags: readonly FlagLine[];
   /** The names of the flags to show first. `--help` shows only these. */
   readonly common?: readonly string[];
-  /** The flags that it takes over from the operator, as `flags` spells them. `--help` leaves them out. */
+  /** The flags that the command shares with the operator, spelt as in `flags`. `--help` leaves them out. */
   readonly inherited?: readonly string[];
   /** The words that may follow the command. */
   readonly words?: readonly string[];

@@ -7,8 +7,9 @@ import { resultWithin } from './clock.ts';
 export interface StuckPlace {
   /** `file:line` in the user's source. */
   readonly place: string;
-  /** The filters that run this code, each after the title of its pipeline, and the units of their pipelines. */
+  /** The filters that run this code, each as `pipeline/filter`. */
   readonly filters: readonly string[];
+  /** The names of the units of those pipelines. */
   readonly units: readonly string[];
 }
 
@@ -16,13 +17,13 @@ const key = 'easegress.stuckPlace';
 /** A thread without user code never answers, and neither does a thread that waits in a system call. */
 const maxWaitMs = 2000;
 
-/** For the worker with this ID. `answer` returns null if no user code is running. */
+/** Called in a worker, with the worker's own thread ID. `answer` returns null if no user code is running. */
 export function answerStuckQuery(ownId: number, answer: () => StuckPlace | null): void {
   // The inspector has its own numbers for workers, so all workers get the query.
   Object.assign(globalThis, { [Symbol.for(key)]: (id: number) => (id === ownId ? answer() : undefined) });
 }
 
-/** For the main thread. Null if the place is unknown. */
+/** Called in the main thread. Returns null if the stuck worker does not say where it is. */
 export async function queryStuckThread(threadId: number): Promise<StuckPlace | null> {
   if (!process.features.inspector) return null;
   const session = new (process.getBuiltinModule('node:inspector').Session)();

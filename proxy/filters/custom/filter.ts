@@ -29,10 +29,10 @@ export const custom = defineFilter({
     const module = { name, file, placeOf };
     let secrets: Readonly<Record<string, string>> = {};
     const placed = (error: unknown, prefix = ''): Error => placedError(error, module, Object.values(secrets), prefix);
-    // The use begins before the module's `create`, which may already start promises with its secrets.
+    // The module is registered before its `create` runs, because `create` may start promises whose errors contain secrets.
     const url = moduleUrl({ file, text: code });
     const endUse = useModule({ module, url, scope, secrets: () => Object.values(secrets), warn: threadWarning(scope) });
-    // A `create` that never ends would otherwise leave one use behind for each attempt.
+    // Without this timer, a `create` that never settles would leave one registration behind for each attempt.
     const keepUse = scope.timer(maxPreparationMs * 6, endUse);
     traceFetch();
     let hasCreateFailed = false;
@@ -56,7 +56,7 @@ export const custom = defineFilter({
       });
     } catch (error) {
       endUse();
-      // The module's `create` may depend on a server that is down. Other errors only end with an edit.
+      // A failed `create` is retried, because it may depend on a server that is down. Only an edit can fix other errors.
       throw hasCreateFailed ? new TransientBuildError(placed(error).message) : placed(error);
     } finally {
       keepUse();

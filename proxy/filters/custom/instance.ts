@@ -1,5 +1,5 @@
-// A user's filter as the pipeline runs it: applies its timeout, checks its results, and keeps a body that it has failed
-// to read from being sent. `easegress/testing` runs this class too, so this file must work on Node 20.
+// Wraps a user's filter for the pipeline. The wrapper applies the timeout, checks the results, and fails a request whose
+// body the filter could not read. `easegress/testing` runs this class too, so this file must work on Node 20.
 
 import { isAsyncFunction } from 'node:util/types';
 import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
@@ -22,11 +22,14 @@ export interface InstanceParts {
   readonly placed: (error: unknown, prefix?: string) => Error;
   /** Reports a mistake that does not fail the request. */
   readonly warn: (error: Error) => void;
-  /** Gets the outcome of the filter's `dispose`, and returns what shutdown waits for. */
+  /** Receives the promise of the filter's `dispose`, and returns the promise that shutdown waits for. */
   readonly disposing: (outcome: Promise<void>) => Promise<void>;
 }
 
-/** What a module does is only known when it runs, which is too late to ask the server for a whole response. */
+/**
+ * Finds a call that reads a body in a module's source. The server must be asked for the whole response before the module
+ * makes that call.
+ */
 const bodyCall = /\.(?:text|bytes)\(\)/;
 
 export class CustomInstance implements FilterInstance, HookRunner {
@@ -76,7 +79,7 @@ export class CustomInstance implements FilterInstance, HookRunner {
     const code = codeOf(failure) === 'PayloadTooLarge' ? 'PayloadTooLarge' : 'FilterFailed';
     const { message } = this.parts.placed(unreplaced(failure));
     if (result === '') throw new ProxyError(code, message);
-    // A jump may lead to a filter that responds. Otherwise the client must not get the head of the broken response.
+    // The result may jump to a filter that responds. If none does, the client must not get the broken response's status.
     if (responseFailure !== null) reject(ctx, new ProxyError(code, this.prefix + message));
     return result;
   }
@@ -114,12 +117,12 @@ export class CustomInstance implements FilterInstance, HookRunner {
     if (failure !== null) throw new ProxyError('FilterFailed', placed(unreplaced(failure), this.prefix).message);
   }
 
-  /** The pipeline names the filter only in the errors that `handle` throws. */
+  /** Starts the errors of functions for `onResponse`. The pipeline only adds the filter's name to the errors of `handle`. */
   private get prefix(): string {
     return `filter ${this.parts.scope.name}: `;
   }
 
-  /** Waits for `pending`, and then for the reads that it has left running. */
+  /** Waits for `pending`, and then for the reads of bodies that the filter has not awaited. Rejects after `ms`. */
   private inTime(what: string, ms: number, own: OwnContext, pending: unknown): Promise<unknown> {
     const { scope, timeoutMs } = this.parts;
     return new Promise((resolve, fail) => {

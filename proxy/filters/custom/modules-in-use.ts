@@ -21,11 +21,11 @@ export interface ModuleUse {
 
 export const unhandledRejection = 'a promise of a filter was rejected, and nothing handled it';
 
-/** The values log a line that names the filter. */
+/** Maps each use of a module to a function that logs an error under the name of the filter. */
 const inUse = new Map<ModuleUse, (error: Error) => void>();
 let isWatching = false;
 
-/** The returned function ends the use. */
+/** Registers that a filter runs a module. The returned function removes the registration. */
 export function useModule(use: ModuleUse): () => void {
   claimRejections(reportRejection);
   if (!isWatching && !isMainThread) {
@@ -84,7 +84,7 @@ function rethrowPlaced(error: unknown): void {
   throw suspect === undefined ? error : placed(error, suspect, known !== undefined);
 }
 
-/** Runs on top of the code that is stuck. */
+/** The inspector calls this function while the thread is stuck, so the current stack contains the stuck code. */
 function stuckPlace(): StuckPlace | null {
   Error.stackTraceLimit = 200;
   const { stack = '' } = new Error();

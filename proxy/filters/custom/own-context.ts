@@ -97,17 +97,17 @@ export class OwnContext implements Context {
 
   /** From now on, `response` and respond() refer to the response that the client is about to get. */
   beginHook(response: PipelineResponse): FinalResponse {
-    // The server has had its chance to read the request, so an earlier failure of that body no longer matters.
+    // The response is already there, so an earlier failure to read the request's body no longer matters.
     this.request.readFailure = null;
     return (this.lastResponse = new FinalResponse(response, this.request.method));
   }
 
-  /** `handle` has failed or timed out. It may still be running, but must not replace the error response. */
+  /** Called when `handle` has failed or timed out. `handle` may still be running, but must not replace the error response. */
   abandon(): void {
     this.isAbandoned = true;
   }
 
-  /** A read that the filter has begun without waiting for it. Its message cannot be sent before that read ends. */
+  /** A read of a body that the filter has not awaited. The request or response cannot be sent before that read ends. */
   get pendingRead(): Promise<unknown> | null {
     return this.lastResponse?.reading ?? (this.hasResponded ? null : this.request.reading);
   }

@@ -61,7 +61,7 @@ abstract class OwnMessage<M extends PipelineRequest | PipelineResponse> implemen
         });
       }));
     } catch (error) {
-      // The error of the connection has no stack frame in the filter's module.
+      // The original error comes from the connection. Only a new error has the filter's own line in its stack.
       throw Object.assign(new Error(messageOf(error)), error);
     } finally {
       this.reading = null;
@@ -154,7 +154,7 @@ export class FinalResponse extends OwnResponse {
     this.method = method;
   }
 
-  /** What a filter makes of an empty body would have the wrong length, so the length is left out. */
+  /** A filter that has read the empty body of a HEAD response cannot know the real length, so no length is sent. */
   protected override replace(data: Buffer): void {
     super.replace(this.hasMissedContent ? data.subarray(0, 0) : data);
   }

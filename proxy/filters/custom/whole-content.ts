@@ -16,7 +16,10 @@ const isPreparedSlot = requestSlot(false);
 const fileExtension = /\.[a-z][a-z\d]{0,4}$/i;
 const documentExtension = /\.(?:[sx]?html?|json|xml|txt|php|aspx?|jsp|cgi|do)$/i;
 
-/** Call it before the hook is registered. Hooks run in reverse order, so the hooks of this file follow all readers. */
+/**
+ * Call this function before registering the hook that reads the body. Hooks run in reverse order, so compression and the
+ * check for 304 then see the body as all readers have left it.
+ */
 export function prepareForReading(ctx: RequestContext): void {
   const request = ctx.requests.get(defaultNamespace);
   if (request === undefined || ctx.get(isPreparedSlot)) return;
@@ -35,12 +38,12 @@ function answerConditions(ctx: RequestContext, request: PipelineRequest): void {
   if (sent.length === 0) return;
   ctx.onResponse((response) => {
     const { status, headers } = response;
-    // Replacing the body removes both validators.
+    // Replacing the body removes ETag and Last-Modified, so a changed response never becomes a 304.
     if (status !== 200 || !(headers.has('etag') || headers.has('last-modified'))) return;
     if (!isNotModified(HeaderList.of(...sent), response)) return;
     response.body?.cancel(null);
     Object.assign(response, notModified(headers));
-    // Compression reads the client's ETag to learn whether that copy is compressed.
+    // The conditions were removed for the server. Compression needs them to learn whether the client's copy is compressed.
     for (const [name, value] of sent) request.headers.append(name, value);
   });
 }

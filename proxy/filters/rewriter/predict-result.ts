@@ -21,6 +21,7 @@ export interface PredictedResult extends StepResult {
   readonly knowsLocation?: boolean;
 }
 
+// These expressions group nginx's variables by what their values depend on.
 const ofOneConnection =
   /^(?:remote_port|server_(?:addr|protocol)|request(?:_id|_time)?|req_id|http_x_request_id|msec|time_.+|date_in_.+|easegress_trace_id|connection_upgrade|http_connection)$/;
 const ofClient = /^(?:(?:binary_|realip_)?remote_addr|the_real_ip|scheme|https|easegress_(?:route|listener))$/;
@@ -34,6 +35,7 @@ export class Knowledge {
   /** Also covers the variables that filters other than Rewriters may set. */
   knowsHeaders = true;
   knowsResponse = true;
+  /** The groups of the last regular expression that has matched, such as `$1`. */
   knowsGroups = true;
   /** Whether a variable that a step may have changed has a known value, by its name in lower case. */
   readonly changed = new Map<string, boolean>();

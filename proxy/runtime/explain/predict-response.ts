@@ -106,7 +106,7 @@ class DryRun {
   constructor(route: Route) {
     const { head, ip, match } = route;
     const length = Number(head.headers.get('content-length') ?? 0);
-    // The filters that run read nothing else of the exchange, and only the length of the body.
+    // A partial exchange is enough, because the predicted filters only read these fields, and only the length of the body.
     const exchange = {
       head: { ...head, target: match.target ?? head.target, headers: head.headers.clone() },
       peer: { address: ip, localAddress: '' },
@@ -131,7 +131,7 @@ class DryRun {
 
   verdict(): Verdict {
     if (this.latest !== null) return this.latest;
-    // A filter that can do anything, such as a user's own, is the only one that can have responded.
+    // No predictable filter has responded. If a filter with unknown effects has run, such as a Custom one, it must respond.
     const by = this.knowledge.knowsUrl ? undefined : this.unless.pop();
     if (by !== undefined) return { status: null, cause: 'filter', by };
     return { ...ownResponse('NoResponse', 'gateway'), reason: 'no filter makes a response' };

@@ -28,6 +28,7 @@ interface Retry {
   attempts: number;
   /** A thread has ended since the last attempt began, and this unit may be the cause. */
   isSuspect: boolean;
+  /** The value that `isSuspect` had for the attempt before the last one. */
   wasSuspect: boolean;
 }
 
@@ -45,7 +46,7 @@ export class BuildRetries {
     this.deps = deps;
   }
 
-  /** Begins and ends retries. Call it after each change, and when a thread has started. */
+  /** Begins and ends retries. Must be called after each change, and when a thread has started. */
   review(): void {
     const { units, threads } = this.deps;
     const wanted = new Map<string, Pick<Retry, 'name' | 'isRejected'>>();
@@ -81,7 +82,7 @@ export class BuildRetries {
     const isWanted = (): boolean => this.retries.get(key) === retry;
     const unit = isRejected ? units.rejected.get(name)?.unit : units.accepted.get(name);
     if (unit === undefined || !isWanted()) return;
-    // One end of a thread may be unrelated.
+    // A single crash may have another cause, so the retries only stop after two in a row.
     if (retry.isSuspect && retry.wasSuspect)
       return log.error(
         { unit: name },

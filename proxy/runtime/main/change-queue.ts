@@ -6,7 +6,7 @@ import type { UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
 export interface QueuedChange extends Omit<UnitChange, 'version'> {
   /** null = the version stays unchanged. */
   readonly version: string | null;
-  /** The names of rejected units to offer again. The change says nothing else about them. */
+  /** The names of rejected units to offer again. None of them is among `upserts` or `removes`. */
   readonly retries: readonly string[];
 }
 
@@ -44,7 +44,7 @@ export class ChangeQueue<R> {
     return this.kick(waiting);
   }
 
-  /** Offers rejected units again. They go by name, because the change in progress may replace or remove them. */
+  /** Offers rejected units again. Only their names are queued, because the change in progress may replace or remove them. */
   again(names: readonly string[]): Promise<R> {
     const waiting = (this.waiting ??= emptyChange<R>());
     for (const name of names) waiting.retries.add(name);

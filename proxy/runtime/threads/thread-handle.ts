@@ -26,13 +26,13 @@ export class Thread {
   readonly startedAt: number;
   readonly backOffMs: number;
   serving = false;
-  /** It has the listeners of the table, so requests reach it. */
+  /** The thread has been given the listeners, so requests can reach it. */
   listens = true;
-  /** The watchdog has terminated it, or is about to. */
+  /** The watchdog has terminated the thread, or is about to. */
   isStuck = false;
-  /** The units in whose code it is stuck, if they are known. */
+  /** The units in whose code the thread is stuck, if they are known. */
   stuckUnits: readonly string[] | null = null;
-  /** The units of the table that it has failed to build. */
+  /** The accepted units that the thread has failed to build. */
   readonly missingUnits = new Set<string>();
   stopWatchdog = (): void => {};
   private readonly parts: Pick<ThreadParts, 'timer' | 'log'>;

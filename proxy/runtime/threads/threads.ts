@@ -1,6 +1,6 @@
 // The main thread's view of the data threads. Changes are applied in two phases, so that no thread serves what another
-// cannot. A thread that exits or is stuck is restarted, and gets the whole table before it listens. Changes and the initial sync of
-// new threads run one at a time, in one queue.
+// cannot. A thread that exits or is stuck is restarted, and gets the whole table before it listens. Changes and the
+// initial sync of new threads run one at a time, in one queue.
 //
 //   starting ──ready──▶ filling ──committed──▶ serving
 //      ▲                                          │ ends
@@ -85,8 +85,8 @@ export class ThreadGroup implements AsyncDisposable {
   /** While a change is applied, a crash caused by one of its units becomes the outcome, and main rejects that unit. */
   private applying = false;
   /**
-   * Threads start without listeners, because a stuck thread has interrupted a change. The request that has blocked that
-   * thread may keep coming, and would keep out the very change that repairs its filter.
+   * True after a stuck thread has interrupted a change. New threads then get no listeners until that change is applied.
+   * Otherwise a client that repeats its request could block each new thread before the repaired filter arrives.
    */
   private defersListeners = false;
   private starting: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
@@ -274,9 +274,9 @@ export class ThreadGroup implements AsyncDisposable {
 
   private async endStuck(thread: Thread): Promise<void> {
     const { isDebugged, log, fatal } = this.options;
-    // A draining thread publishes no ticks in the end, and has its own deadline.
+    // A thread stops publishing ticks at the end of a shutdown, and drain() has its own deadline.
     if (this.closing || isDebugged?.() === true) return;
-    // Terminating a worker only interrupts JavaScript.
+    // The thread was terminated a period ago and is still there. Terminating a worker cannot interrupt a system call.
     if (thread.isStuck) return fatal(new Error('a data thread is stuck in a system call, and cannot be restarted'));
     thread.isStuck = true;
     const { units = null, ...code } = (await thread.port.stuckPlace?.()) ?? {};
@@ -357,7 +357,7 @@ export class ThreadGroup implements AsyncDisposable {
     const upserts = full.change.upserts.filter(isWanted);
     const outcome = await this.runTwoPhases([thread], () => ({ ...full, change: { ...full.change, upserts } }));
     if (outcome.died) {
-      // Such a unit would block each new thread, and no repair could be applied.
+      // A unit that blocks a starting thread would block every successor too, and no repair could ever be applied.
       const blocking = isStarting && thread.isStuck && upserts.find(({ name }) => name === outcome.unit);
       if (!blocking) return null;
       this.blockingUnits.set(blocking.name, blocking.hash);

@@ -1,6 +1,6 @@
 // Applies one change to some data threads: all prepare it, and then all commit it. A crash of any thread fails the
-// change. A stuck thread only does so if no other thread is left, because a request is the likely cause, and the thread's
-// successor gets the change with its table.
+// change. A stuck thread only fails the change if no other thread is left, because a request is the likely cause, and the
+// thread that replaces it gets the change in its initial sync.
 
 import type { Rejection } from '#proxy/common/contract/messages.ts';
 import type { Thread } from './thread-handle.ts';
@@ -22,7 +22,7 @@ interface Change {
   readonly id: number;
   readonly step: (index: number) => PrepareStep;
   readonly dependents: Dependents | undefined;
-  /** As in ThreadGroupOptions. */
+  /** 1 + the index, in the change, of the unit that a thread is building; 0 = none. */
   readonly building: ((index: number) => number) | undefined;
 }
 

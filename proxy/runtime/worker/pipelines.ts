@@ -20,7 +20,7 @@ import type { Staged } from './staged.ts';
 
 type Slot = PipelineSlot<PipelineInstance>;
 
-/** Filters get this long to clean up, even if requests have used up the deadline of a shutdown, as one stream does. */
+/** Filters get at least this long to clean up, because a single open stream can use up the whole deadline of a shutdown. */
 const minCleanUpMs = 1000;
 
 export class Pipelines {

@@ -72,7 +72,7 @@ export class ConsoleCatalogue {
     return kind === undefined || unit?.kind === kind ? unit : undefined;
   }
 
-  /** The unit with what only the operator knows about it. */
+  /** The unit together with the details that are not sent to proxies, such as the origins of its filters. */
   compiled(name: string): CompiledUnit | undefined {
     return this.compiler.units().get(name);
   }

@@ -72,7 +72,7 @@ export function flowOf(
           links.push({ from: id, to: add(branch, `${id}.${number}.`, next), label: '' });
         }
       }
-      // Only the author of a Rewriter knows what its numbered results mean.
+      // A result such as `result0` means nothing to a user who has not written the Rewriter.
       const isGenerated = filterLabel(context.catalogue.compiled(name), node.filter) !== null;
       for (const [result, target] of Object.entries(jumps))
         links.push({ from: id, to: jumpTo(target), label: isGenerated && result === 'result0' ? 'matched' : result });

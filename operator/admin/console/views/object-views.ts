@@ -24,7 +24,7 @@ import { byActivity, graphQuery } from './graph-view.ts';
 
 const worstFirst = ['error', 'warning', 'pending', 'ok'] as const satisfies readonly Health[];
 const maxFlows = 20;
-/** With fewer routes that have traffic, the list would look empty without the idle ones. */
+/** Idle routes are only hidden if at least this many routes have traffic. Otherwise the list would look empty. */
 const minBusy = 20;
 const maxRelated = 100;
 

@@ -106,7 +106,7 @@ function rowOf({ rights, catalogue }: ViewContext, request: ShownRequest): Reque
   const seesPipeline = maySee(rights, { origins: request.pipelineObjects });
   const run = seesPipeline ? pipelinesRun(catalogue, request) : [];
   const unitOf = (title: string) => run.find(({ unit }) => unit.kind === 'pipeline' && unit.content.title === title);
-  // A filter that has only chosen the way, such as for a canary, has a result too.
+  // Finds the filter that has ended the request. Results that only choose the next filter, as for a canary, do not count.
   const ending = request.steps.find(({ result }) => !/^(?:|result\d|skipped|reused)$/.test(result));
   const origin =
     ending && (refusalLabel(unitOf(ending.pipeline), ending.filter, failure?.detail) ?? `filter ${ending.filter}`);

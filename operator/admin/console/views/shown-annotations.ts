@@ -1,5 +1,6 @@
-// The annotations whose values the console and `easegress explain` show. Any other value may hold a secret: a snippet can set a header, a URL can
-// have a key in its query, and kubectl copies the whole object into an annotation. Debug pages and reports show no values.
+// The annotations whose values the console and `easegress explain` show. Any other value may hold a secret: a snippet can
+// set a header, a URL can have a key in its query, and kubectl copies the whole object into an annotation. Debug pages and
+// reports show no values.
 
 import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
 

@@ -140,7 +140,7 @@ function compared(old: RouteFilter | undefined, now: RouteFilter | undefined, ro
     ([direction, some]): Difference => {
       const fields = [...new Set(some.map(({ path }) => path))].join(', ');
       const effect = exposure === null ? 'protects less' : 'refuses fewer requests';
-      // The author of an annotation has written no steps.
+      // The field `steps` of a generated Rewriter means nothing to the author of an annotation, so the text omits it.
       const isSteps = generated !== null && fields === 'steps';
       const lost = isSteps ? title : `${fields} of ${title}`;
       const text = direction === 'lost' ? `lost: ${lost}` : `${title} ${effect}${isSteps ? '' : `: ${fields}`}`;

@@ -29,9 +29,9 @@ export interface Backend {
 
 export class State {
   readonly units: ReadonlyMap<string, AnyUnit>;
-  /** The units with what only the operator knows about them. */
+  /** The units together with the details that are not sent to proxies, such as the origins of their filters. */
   readonly compiled: ReadonlyMap<string, CompiledUnit>;
-  /** Texts name generated filters by the annotations and fields that they come from. */
+  /** Whether the report names generated filters by the annotations and fields that they come from. */
   readonly usesLabels: boolean;
   readonly objects: ReadonlyMap<string, RawObject>;
   /** The keys of objects with errors, which make routes answer 503. */

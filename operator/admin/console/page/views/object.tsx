@@ -46,7 +46,7 @@ function Detail({ detail }: { readonly detail: ObjectDetail }) {
       <ChangeList rows={changes.slice(0, 3)} />
     </Card>
   );
-  // Notes must not push down what the object does.
+  // Findings that ask for no action go to the end of the page, so that the object's routes and flows come first.
   const { notes = [], problems = [] } = Object.groupBy(findings, (one) => (asksForNothing(one) ? 'notes' : 'problems'));
   const allRoutes = <a href={linkTo('routes', { q: detail.name })}>Search all {count(routes.total)}</a>;
   return (

@@ -1,5 +1,5 @@
 // Remembers which annotation each generated step, action and filter comes from, so that tools can name it. The mark is an
-// ordinary member, which survives copies and comparisons. Flow removes it, so it is never part of a unit.
+// ordinary member, which survives copies and comparisons. flow.ts removes the mark, so that it is never part of a unit.
 
 import type { FilterOrigin, WrittenField } from '#operator/compile/result.ts';
 import type { Step } from '#proxy/filters/schemas.ts';
