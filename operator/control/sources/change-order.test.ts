@@ -101,6 +101,7 @@ it.each([
     true,
     ...edit('HTTPRoute', { rules: [attached, attached] }, { rules: [attached, {}] }),
   ],
+  ['drops the Pipeline of a broker', true, ...edit('MQTTProxy', { rules: [{ pipeline: 'login' }] }, {})],
   ['names another GlobalFilter', false, ...edit('HTTPServer', { globalFilter: 'a' }, { globalFilter: 'b' })],
   ['leads to another Pipeline', false, ...edit('HTTPRoute', backend('Pipeline', 'a'), backend('Pipeline', 'b'))],
   ['attaches another Pipeline', false, annotated({ [filters]: 'Pipeline/a' }), annotated({ [filters]: 'Pipeline/b' })],
@@ -254,6 +255,22 @@ it.each([
   remove(catchAll);
   put(after);
   expect([catchAll, after].map(serves)).toEqual([waits, true]);
+});
+
+it.each([
+  ['an open route waits for a new protected path', true, withPaths(password, '/x', '/admin'), {}],
+  ['a protected route goes ahead', false, withPaths(password, '/x', '/admin'), password],
+  ['an open route goes ahead of a new open path', false, withPaths({}, '/x', '/admin'), {}],
+  ['an open route goes ahead if no path is new', false, withPaths(password, '/x'), {}],
+])('while an edit that drops a list of addresses waits, %s', (_, waits, edited, annotations) => {
+  const catchAll = { ...withPaths(annotations, '/'), name: 'all' };
+  const { hold, put, serves } = orderOf(withPaths({ ...password, [allowed]: '10.0.0.1' }, '/x'));
+  hold(replacement);
+  put(edited);
+  put(catchAll);
+  expect([edited, catchAll].map(serves)).toEqual([false, !waits]);
+  put(replacement);
+  expect([edited, catchAll].map(serves)).toEqual([true, true]);
 });
 
 it('a removal does not wait for later changes', () => {

@@ -3,12 +3,13 @@
 //
 // A removal is the deletion of an object whose kind has `parts`, or an edit that loses a part and is no addition
 // (resources/parts.ts). It stays behind the changes of its namespace, and behind those of the objects that cover it or
-// that it covers. All other changes apply as soon as their own inputs are known.
+// that it covers. A new route without protection waits like a removal while a protected route waits to add a path. All
+// other changes apply as soon as their own inputs are known.
 
 import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import type { Kinds } from '#operator/resources/kind.ts';
+import type { Kinds, ResourceKind } from '#operator/resources/kind.ts';
 import { type ObjectKey, parseKey, type RawObject, titleOf } from '#operator/resources/object.ts';
 import { isAddition, losesPart, protectionsOf, servicePart } from '#operator/resources/parts.ts';
 
@@ -25,7 +26,7 @@ export interface OrderOptions {
  * otherwise delay it for ever. This just outlasts a wait for a Secret.
  */
 const waitForRoutesMs = 30_100;
-/** Most waits end within milliseconds, and must cause neither a log line nor a write of the status. */
+/** A wait is reported after this time. Most waits end within milliseconds, and must not cause a log line or a status write. */
 export const reportAfterMs = 1000;
 
 interface PendingChange {
@@ -37,7 +38,7 @@ interface PendingChange {
   object: RawObject | null;
   /** Null while the object waits for an input of its own. */
   apply: (() => void) | null;
-  /** The batch of the object's last removal; -1 if the change removes nothing. */
+  /** The batch of the object's last removal; -1 if the change need not stay behind other changes. */
   removedIn: number;
   /** The versions before the removals. A version that restores all of their parts cancels the wait. */
   readonly removedFrom: RawObject[];
@@ -55,7 +56,7 @@ interface PendingChange {
 export class ChangeOrder implements Disposable {
   private readonly options: OrderOptions;
   private readonly onTimeout: () => void;
-  /** The version in effect of each object that has parts. */
+  /** The version in effect of each object that has parts or names other objects. */
   private readonly applied = new Map<string, RawObject>();
   private readonly pending = new Map<string, PendingChange>();
   /** Changes of one batch count as simultaneous, because a list does not tell their order. */
@@ -82,7 +83,8 @@ export class ChangeOrder implements Disposable {
     const before = known?.object ?? this.applied.get(key);
     const isRemoval = before !== undefined && known?.object !== object && this.removes(before, object);
     const staysRemoval = known !== undefined && known.removedFrom.some((version) => this.removes(version, object));
-    const removedIn = this.adds(key, object) ? -1 : isRemoval ? this.batch : staysRemoval ? known.removedIn : -1;
+    const beginsWait = isRemoval || this.mayExposeWaitingPath(key, object);
+    const removedIn = this.adds(key, object) ? -1 : beginsWait ? this.batch : staysRemoval ? known.removedIn : -1;
     if (apply !== null && removedIn === -1) {
       if (object !== null && this.pending.size > 0) this.noteRouteEdit(this.applied.get(key), object);
       this.finish({ key, object, apply });
@@ -124,14 +126,34 @@ export class ChangeOrder implements Disposable {
       : losesPart(kind, before, after) && !isAddition(kind, before, after);
   }
 
-  /** Several edits may arrive during one wait, and together be an addition although the last one only removes. */
+  /**
+   * Compares a new version of a waiting object with the applied version. Several edits may arrive during one wait, and
+   * together be an addition although the last edit only removes.
+   */
   private adds(key: string, object: RawObject | null): boolean {
     const applied = this.pending.has(key) ? this.applied.get(key) : undefined;
     const kind = applied && this.options.kinds.get(applied.kind);
     return applied !== undefined && kind !== undefined && object !== null && isAddition(kind, applied, object);
   }
 
-  /** Waiting would make such a route fail. A protected route still waits, because its requests could go to an open route. */
+  /**
+   * An edit that drops one protection of a route and adds a path is a removal, so the new path waits too. A new route
+   * without protection, such as one for `/`, would get the requests for that path in the meantime.
+   */
+  private mayExposeWaitingPath(key: string, route: RawObject | null): boolean {
+    if (route === null || this.pending.size === 0 || this.applied.has(key) || !this.isOpenRoute(route)) return false;
+    return [...this.pending.values()].some((change) => {
+      const [before, after] = [this.applied.get(change.key), change.object];
+      if (change.namespace !== route.namespace || change.removedIn === -1 || !before || !after) return false;
+      const kind = this.routeKindOf(after);
+      return kind !== undefined && !this.isOpenRoute(after) && losesPart(kind, after, before);
+    });
+  }
+
+  /**
+   * Ends the wait of the open routes that lead to a deleted Service, because their applied versions can only fail. A
+   * protected route still waits, because its requests could go to an open route.
+   */
   private noteDeletedService({ namespace, name }: ObjectKey): void {
     for (const [change, parts] of this.openRoutesIn(namespace)) {
       if (!parts.includes(servicePart(name))) continue;
@@ -140,11 +162,13 @@ export class ChangeOrder implements Disposable {
     }
   }
 
-  /** The requests that a protected route gives up must not go to an open route whose earlier removal is still waiting. */
+  /**
+   * If an edit takes a path from a protected route, the waiting removals of open routes apply too. Otherwise a route for `/`
+   * that the user has already deleted would get the requests for that path.
+   */
   private noteRouteEdit(before: RawObject | undefined, after: RawObject): void {
-    const kind = this.options.kinds.get(after.kind);
-    if (before === undefined || kind?.explain?.sharesHosts !== true) return;
-    if (protectionsOf(kind, before).length === 0 || !losesPart(kind, before, after)) return;
+    const kind = this.routeKindOf(after);
+    if (!before || !kind || this.isOpenRoute(before) || !losesPart(kind, before, after)) return;
     for (const [change] of this.openRoutesIn(after.namespace)) change.removedIn = -1;
     this.isDirty = true;
   }
@@ -153,10 +177,19 @@ export class ChangeOrder implements Disposable {
   private *openRoutesIn(namespace: string): Generator<[PendingChange, readonly string[]]> {
     for (const change of this.pending.values()) {
       const route = change.namespace === namespace ? this.applied.get(change.key) : undefined;
-      const kind = route && this.options.kinds.get(route.kind);
-      if (!route || kind?.explain?.sharesHosts !== true || protectionsOf(kind, route).length > 0) continue;
-      yield [change, kind.parts?.(route) ?? []];
+      if (route && this.isOpenRoute(route)) yield [change, this.routeKindOf(route)?.parts?.(route) ?? []];
     }
+  }
+
+  /** Undefined unless the object is a route that shares its hosts with other routes. */
+  private routeKindOf(object: RawObject): ResourceKind | undefined {
+    const kind = this.options.kinds.get(object.kind);
+    return kind?.explain?.sharesHosts === true ? kind : undefined;
+  }
+
+  private isOpenRoute(object: RawObject): boolean {
+    const kind = this.routeKindOf(object);
+    return kind !== undefined && protectionsOf(kind, object).length === 0;
   }
 
   private begin(key: string, namespace: string): PendingChange {
@@ -204,7 +237,7 @@ export class ChangeOrder implements Disposable {
     });
   }
 
-  /** A deleted object has no status that could tell of its wait. */
+  /** The wait of a deletion goes to the log, because a deleted object has no status. */
   private logIfWaiting(change: PendingChange): void {
     const { clock, log } = this.options;
     change.cancelLogLine?.();
@@ -219,8 +252,9 @@ export class ChangeOrder implements Disposable {
   private finish({ key, object, apply }: Pick<PendingChange, 'key' | 'object' | 'apply'>): void {
     cancelTimers(this.pending.get(key));
     if (this.pending.delete(key)) this.isDirty = true;
-    if (object === null || this.options.kinds.get(object.kind)?.parts === undefined) this.applied.delete(key);
-    else this.applied.set(key, object);
+    const kind = object && this.options.kinds.get(object.kind);
+    if (object && (kind?.parts ?? kind?.namedObjects)) this.applied.set(key, object);
+    else this.applied.delete(key);
     apply?.();
   }
 }

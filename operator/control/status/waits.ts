@@ -22,7 +22,7 @@ export function statusOfWait(
   const inputs = wait.inputs.map((key) => titleOf(parseKey(key))).join(', ');
   const message =
     inputs === ''
-      ? 'the newest version waits for earlier changes that may replace what it removes'
+      ? 'the newest version waits for earlier changes that may protect it, or replace what it removes'
       : `the newest version waits until the operator has read the changed ${inputs}`;
   const diagnostics = [...(served?.diagnostics ?? []), diagnostic('InputPending', object, '', message)];
   // Only compile can tell whether an Ingress or an object of the Gateway API belongs to this gateway.
