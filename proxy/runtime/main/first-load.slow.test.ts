@@ -12,7 +12,11 @@ import { mockPipeline } from '#test/support/fixtures/wire-units.ts';
 
 const mebibyte = 2 ** 20;
 
-/** Runs in every thread. When asked, prints the size of its young generation, before and after many objects survive. */
+/**
+ * Runs in every thread. When asked, prints the largest size of the thread's young generation, before and after many objects
+ * survive. One round may not be enough: a full collection, such as the one after the first load, shrinks the young
+ * generation. The objects come from JSON.parse(), because V8 soon moves the objects of a literal to the old generation.
+ */
 const probe = `
   import { getHeapSpaceStatistics } from 'node:v8';
   import { isMainThread } from 'node:worker_threads';
@@ -20,10 +24,15 @@ const probe = `
   const young = () => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size;
   let largest = 0;
   setInterval(() => (largest = Math.max(largest, young())), 5).unref();
-  const report = () => {
+  const report = async () => {
     const atStart = Math.max(largest, young());
-    const kept = Array.from({ length: 1_000_000 }, (_, index) => ({ index }));
-    writeSync(1, JSON.stringify({ isMainThread, atStart, later: young(), kept: kept.length }) + '\\n');
+    const kept = [];
+    for (let round = 0; round < 500 && largest <= ${8 * mebibyte}; round++) {
+      kept[round % 50] = Array.from({ length: 20_000 }, () => JSON.parse('{"a":1}'));
+      largest = Math.max(largest, young());
+      await new Promise(setImmediate);
+    }
+    writeSync(1, JSON.stringify({ isMainThread, atStart, later: largest }) + '\\n');
   };
   const channel = new BroadcastChannel('probe');
   channel.onmessage = report;

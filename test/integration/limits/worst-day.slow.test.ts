@@ -80,7 +80,10 @@ describe('a thread that stays behind', () => {
     await soon(async () =>
       Math.min(seen('grpc-status', '14'), seen('retry-after', '1') - seen('grpc-status', '14')),
     ).toBeGreaterThan(100);
-    await soon(async () => (await world.get(port, '/', 'busy.test')).status).toBe(503);
+    // In a rush, the newest requests begin first. A single request between two batches of the crowd is therefore usually
+    // served, but most of a burst is left waiting.
+    const burst = () => Array.from({ length: 40 }, async () => (await world.get(port, '/', 'busy.test')).status);
+    await soon(() => Promise.all(burst())).toContain(503);
     for (const host of ['unknown.test', '10.0.0.7']) expect((await world.get(port, '/', host)).status).toBe(404);
     await world.write('web.yaml', objects('changed'));
     await soon(async () => (await world.get(port, '/', 'quiet.test')).body).toBe('changed');
