@@ -70,7 +70,10 @@ export function classOwner(read: Reader, asking: string): string {
   return read.get(operatorNamespace, '') || (hasTenants ? classNamespaceOf() : asking);
 }
 
-/** If the operator's own namespace is not watched, a Gateway or route there may exist, and belongs to another gateway. */
+/**
+ * The operator reads the policies of its own namespace even if that namespace is not watched, but not the Gateways and
+ * routes there. Such a target may exist and belong to another gateway, so it must not be reported as missing.
+ */
 function isUnreadTarget(read: Reader, { kind }: PolicyTarget, namespace: string): boolean {
   if (kind === 'IngressClass' || classFilterKinds.has(kind)) return false;
   const watched = read.get(watchedNamespaces, '');

@@ -88,7 +88,7 @@ export interface ResourceKind {
   readonly protectsOthers?: true;
   /** Its hosts, paths, targets and filters (parts.ts). If set, deleting such an object never overtakes its replacement. */
   readonly parts?: (object: RawObject) => readonly string[];
-  /** The further parts that may refuse requests, without their settings. */
+  /** The object's parts that may refuse requests, such as a login, named without their settings (parts.ts). */
   readonly protections?: (object: RawObject) => readonly string[];
   /** The annotations that compile uses. Default: none. */
   readonly usedAnnotations?: (all: RawObject['annotations']) => RawObject['annotations'];

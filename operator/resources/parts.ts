@@ -1,8 +1,8 @@
 // The parts of an unvalidated object whose removal may leave requests unserved or unprotected: hosts, paths, backends,
 // targets, filters and protecting annotations. control/sources/change-order.ts keeps such a removal behind its replacement.
 //
-// A protection is a part twice: by its name, and with its settings. An edit of those settings therefore gains a part, so
-// that a withdrawn key or a shorter list of addresses does not wait.
+// Each protection is listed twice: by its name in `protections`, and with its settings in `parts`. An edit of the settings
+// therefore keeps the protection and gains a part, so that a withdrawn key or a shorter list of addresses does not wait.
 
 import { mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ResourceKind } from './kind.ts';
@@ -28,8 +28,8 @@ export function losesPart(kind: ResourceKind, before: RawObject, after: RawObjec
 }
 
 /**
- * Whether an edit must go ahead of waiting objects, because later edits may rely on what it adds. An edit that loses a
- * protection and gains none is no addition, whatever else it gains.
+ * Whether an edit gains a part. Such an edit goes ahead of waiting objects, because later edits may rely on the new part.
+ * An edit that loses a protection and gains no other protection is not an addition, whatever else it gains.
  */
 export function isAddition(kind: ResourceKind, before: RawObject, after: RawObject): boolean {
   const [former, current] = [protectionsOf(kind, before), protectionsOf(kind, after)];
@@ -47,7 +47,10 @@ function partsOf(kind: ResourceKind, object: RawObject): string[] {
 
 const kindsWithFilters: ReadonlySet<string> = new Set(['Pipeline', 'Filter', 'GlobalFilter']);
 
-/** Only compile knows what a named Pipeline or Filter does, so each counts as a protection. */
+/**
+ * The parts that may refuse requests. Every Pipeline, Filter or GlobalFilter that the object names is included, because
+ * only compile knows what the named object does.
+ */
 export function protectionsOf({ protections, namedObjects }: ResourceKind, object: RawObject): string[] {
   const named = [...(namedObjects?.(object.spec) ?? [])].filter(({ kind }) => kindsWithFilters.has(kind));
   return [...(protections?.(object) ?? []), ...named.map(({ kind, name }) => `${kind}/${name}`)];

@@ -83,8 +83,8 @@ export class HeldObjects implements Disposable {
   }
 
   /**
-   * Called when the last emitted version or deletion of an object has reached the store. A later stage may hold it back
-   * for a Rego policy, and the version in the store needs its Secrets until then.
+   * Called when the last emitted version or deletion of an object has reached the store. An emitted version may still
+   * wait for its Rego policy (rego/compiled-policies.ts). The previous version then keeps serving, and needs its Secrets.
    */
   stored(key: string): void {
     this.options.referenced.refer(`stored ${key}`, this.served.get(key)?.references ?? []);

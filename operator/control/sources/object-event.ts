@@ -16,7 +16,7 @@ export type ObjectEvent =
    */
   | { type: 'diagnostics'; place: string; diagnostics: readonly Diagnostic[]; isData?: true };
 
-/** Null for an event that is not about one object. */
+/** The object that an event changes or deletes. Null for all other events. */
 export function subjectOf(event: ObjectEvent): ObjectKey | null {
   return event.type === 'upsert' ? event.object : event.type === 'delete' ? event.key : null;
 }
@@ -33,7 +33,7 @@ export interface ObjectSource extends AsyncDisposable {
   readonly waits?: ReadonlyMap<string, ObjectWait> | undefined;
   /** The source calls this function, if it is set, with the key of each entry of `waits` that has changed. */
   onWait?: ((key: string) => void) | undefined;
-  /** A wrapper that holds events back calls this with the events that it has passed on. */
+  /** A wrapper that delays this source's events calls this method once it has passed those events to the store. */
   stored?(events: readonly ObjectEvent[]): void;
   /** Starts emitting events, one call per batch. Resolves after `synced` was emitted. */
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void>;

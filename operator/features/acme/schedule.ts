@@ -75,7 +75,8 @@ export function answeredChallenge({ order, failure }: CertificateRecord): Challe
 
 /**
  * The challenges that the proxies answer, by certificate ID. A TLS handshake only names the host, so a host can show one
- * TLS challenge at a time. A probe therefore gives way to the open order of another certificate for its host.
+ * TLS challenge at a time. The probe of a failed certificate is therefore withdrawn while another certificate for the same
+ * host has an open TLS challenge. Otherwise the CA could be shown the probe.
  */
 export function answeredChallenges(
   records: readonly (readonly [id: string, CertificateRecord])[],

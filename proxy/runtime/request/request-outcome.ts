@@ -57,12 +57,12 @@ export class RequestOutcome {
     return emptyResponse(proxyErrors[code].status);
   }
 
-  /** For a request whose flows do not run at this moment, so that there is nothing to abort. */
+  /** Like endEarly(), for a request that is between two pipelines, and therefore has no running flow to abort. */
   noteEnd(error: ProxyError): void {
     this.ended = error;
   }
 
-  /** Aborts the running flow. The client gets the status of the first such error. */
+  /** Aborts the running flow. If this is called several times, the client gets the status of the first error. */
   endEarly(ctx: Context | null, error: ProxyError): void {
     this.ended ??= error;
     // Nothing that the client does may stop a workflow that has already changed something at a backend.

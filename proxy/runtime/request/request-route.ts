@@ -15,7 +15,7 @@ import { Rerouting } from './rerouting.ts';
 export class RequestRoute {
   /** The head by which the request is routed: that of the exchange, or its copy after the listener's filters. */
   head: RequestHead;
-  /** The names of the units. They are empty until the request has been routed. */
+  /** The names of the matched owner unit and rule unit. Both are empty until the request has been routed. */
   owner = '';
   rule = '';
   ownerPolicy: OwnerPolicy | null = null;
@@ -26,7 +26,7 @@ export class RequestRoute {
   edge: Edge | null = null;
   rerouting: Rerouting | null = null;
   private reroutes = 0;
-  /** SharedState explains these four fields. */
+  /** share() copies these four fields to the SharedState, where filters read them. */
   private captures: RouteMatch['captures'] = null;
   private routedPath = '';
   private settledTarget: string | null = null;
@@ -53,7 +53,7 @@ export class RequestRoute {
     this.grpcNotFound = grpcNotFound;
   }
 
-  /** Tells the filters of the route what they may know about it. */
+  /** Copies the facts about the route into the state that filters can read. */
   share(shared: SharedState): void {
     shared.settledTarget = this.settledTarget;
     shared.matchesAsSent = this.ownerPolicy?.matchesAsSent === true;
@@ -78,7 +78,7 @@ export class RequestRoute {
     this.head = { ...this.head, method, target, headers, listenerFilters: name };
   }
 
-  /** Only the first call for a request creates a Rerouting, so that it keeps the headers that the client has sent. */
+  /** Only the first call for a request creates a Rerouting, because only that call has the headers as the client sent them. */
   allowRerouting(clientHeaders: HeaderList, routeAgain: () => void): Rerouting {
     return (this.rerouting ??= new Rerouting(clientHeaders, routeAgain));
   }
@@ -88,7 +88,7 @@ export class RequestRoute {
     return ++this.reroutes;
   }
 
-  /** Forgets what must not reach the next route. */
+  /** Called before the request is routed again. The next route applies its own rules of Envoy, and normalises the target anew. */
   leave(): void {
     this.edge = this.settledTarget = null;
   }

@@ -43,14 +43,14 @@ import { routeStagesOf } from './route-stages.ts';
 import type { OpenTunnel } from './tunnels.ts';
 
 export class RequestRun implements OpenRequest {
-  /** The list of open requests and the count by host own these three fields (open-requests.ts). */
+  /** The list of open requests and the traffic counts by host assign these three fields (open-requests.ts). */
   older: OpenRequest | null = null;
   newer: OpenRequest | null = null;
   counted: EarlyCount = undefined;
 
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;
-  /** As the client sent them. Filters may change the head of the exchange. */
+  /** The method, target and authority as the client sent them, because filters may change the head of the exchange. */
   readonly method: string;
   readonly target: string;
   readonly authority: string;
@@ -122,7 +122,7 @@ export class RequestRun implements OpenRequest {
       this.tunnel = new RoutedTunnel(exchange, this.route.head, listener.hosts, this.realIp);
   }
 
-  /** Remembers the request for the keys of caches. Call it once the pipelines are held, and before the head is changed. */
+  /** Saves the request as it was sent, for cache keys. Call this after stages.hold(), and before the head is changed. */
   noteOriginalRequest(): void {
     const { exchange, route, stages } = this;
     const pipelines = stages.aroundCache();

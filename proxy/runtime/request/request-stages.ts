@@ -3,8 +3,8 @@
 //
 //   listener ─▶ before ─▶ through ─▶ main ─▶ attachedAfter ─▶ after
 //
-// `listener` are the filters of a Gateway's listener, `before` and `after` the GlobalFilter of the route's owner, and
-// `through` and `attachedAfter` the pipelines that are attached to the path (attached-pipelines.ts).
+// The stage `listener` runs the filters of a Gateway's listener. `before` and `after` run the GlobalFilter of the route's
+// owner. `through` and `attachedAfter` run the pipelines that are attached to the path (attached-pipelines.ts).
 
 import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
@@ -106,7 +106,7 @@ export class RequestStages {
     else if (this.attached !== null) ctx.laterReaders = this.attached.laterNodes();
   }
 
-  /** The owner's pipeline that must still see a response of the gateway's own, if any. */
+  /** The pipeline `after`, if it has not run and has `fallthrough`. It also adds its headers to the gateway's own responses. */
   get pendingAfter(): PipelineInstance | null {
     return this.fallthrough?.pipeline === true && this.current !== 'after' ? this.after : null;
   }

@@ -49,7 +49,10 @@ export function createClient(server: RedisServer, policy: Policy): Redis {
   });
 }
 
-/** A working connection stays even if the name moves, because a new one would drop all clients and publish their wills. */
+/**
+ * The connection stays open even if DNS moves the server's name to another address. Replacing the connection would
+ * disconnect all MQTT clients and publish their wills.
+ */
 function dial({ address, tls, ca }: RedisServer, policy: Policy): Socket {
   const [, name = address, port = '6379'] = /^(\[.*\]|[^:]*):(\d+)$/.exec(address) ?? [];
   const host = unbracketed(name);

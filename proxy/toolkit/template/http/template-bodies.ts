@@ -1,6 +1,6 @@
-// Reads the bodies that templates use. A body that every run uses is read first. So is a response that cannot reach the
-// client, because dropping it would close the connection and stop the server's work. Any other body is only read once a
-// template gets to it, and otherwise keeps streaming, whatever its type and length.
+// Reads the bodies that templates use. A body that every run uses is read before the template runs. So is the body of a
+// response that cannot reach the client, because dropping that body would close the connection and stop the server's work.
+// Any other body is only read once a template gets to it, and otherwise keeps streaming, whatever its type and length.
 
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -65,7 +65,10 @@ export class BodyUse {
     return mentionsOthers || (mentionsResponse && responses?.size !== 0);
   }
 
-  /** Reads up to 4 MiB of each body, and ends the node with the result of `use`. */
+  /**
+   * Reads up to 4 MiB of each body, and ends the node with the result of `use`. `replacesResponse` says that the filter
+   * always replaces the response of its namespace, which therefore cannot reach the client.
+   */
   read<R extends string = never>(ctx: RequestContext, use: UseBodies<R>, replacesResponse = false): ResultOrToken<R> {
     const wanted = this.requests?.size === 0 && this.responses?.size === 0 ? [] : this.wantedOf(ctx, replacesResponse);
     if (wanted.length === 0) return use(none);
@@ -99,7 +102,7 @@ export class BodyUse {
   }
 }
 
-/** The response of another namespace only reaches the client if a node passes that response on. */
+/** A response outside the default namespace only reaches the client if a filter passes it on with `sourceNamespace`. */
 function mayReachClient(ctx: RequestContext, namespace: string): boolean {
   if (namespace === defaultNamespace || !(ctx instanceof Context && ctx.flow instanceof PipelineInstance)) return true;
   return [...ctx.flow.nodes, ...ctx.laterReaders].some(({ filter }) => filter?.streamedNamespace === namespace);
