@@ -18,6 +18,7 @@ import (
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 	"github.com/corazawaf/coraza/v3"
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
+	"github.com/corazawaf/coraza/v3/internal/collections"
 	"github.com/corazawaf/coraza/v3/types"
 )
 
@@ -128,6 +129,10 @@ func inspect(waf coraza.WAF, fields []string) (result reply) {
 	tx.ProcessConnection(client, 0, "", serverPort)
 	tx.SetServerName(host)
 	tx.ProcessURI(target, method, protocol)
+	// Coraza percent-decodes REQUEST_URI, and `^` matches after each line feed. If line feeds were decoded too, a rule that
+	// exempts `^/health` from the firewall would also exempt `/admin?a=%0A/health`.
+	uri := tx.(plugintypes.TransactionState).Variables().RequestURI().(*collections.Single)
+	uri.Set(strings.ReplaceAll(uri.Get(), "\n", "%0A"))
 	for header := range slices.Chunk(fields[7:], 2) {
 		tx.AddRequestHeader(header[0], header[1])
 	}

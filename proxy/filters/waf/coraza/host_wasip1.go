@@ -24,8 +24,8 @@ func hostCompile(pattern string) int32
 //go:wasmimport host match
 func hostMatch(pattern int32, value string, asBytes bool, bounds unsafe.Pointer) int32
 
-// Coraza's own `@rx` prepares its patterns with these private functions. Calling them keeps the fixes of each release, and
-// the build fails if a release removes one.
+// This file replaces Coraza's `@rx`, which prepares its patterns with these private functions. Calling the same functions
+// gives the replacement the fixes of each Coraza release. The build fails if a release removes one of the functions.
 
 //go:linkname pcreSpaceClasses github.com/corazawaf/coraza/v3/internal/operators.pcreSpaceClasses
 func pcreSpaceClasses(expression string) string
@@ -92,7 +92,8 @@ type hostPattern struct {
 	retriesBytes bool
 }
 
-// By the text in the rule. Preparing a pattern parses it several times, which would delay every new rule set.
+// Prepared patterns, by their text in the rule. Preparing parses a pattern several times, which would delay every new
+// rule set without this cache.
 var patterns = map[string]hostPattern{}
 
 func newHostPattern(options plugintypes.OperatorOptions) (plugintypes.Operator, error) {
@@ -109,7 +110,7 @@ func newHostPattern(options plugintypes.OperatorOptions) (plugintypes.Operator, 
 	return &pattern, nil
 }
 
-// Coraza calls this for `!@rx`, where a second way to match would let more values pass.
+// Coraza calls this for `!@rx`. A negated rule admits the values that match, so the retry as bytes would admit more values.
 func (pattern *hostPattern) CharMatchOnly() { pattern.retriesBytes = false }
 
 func (pattern *hostPattern) Evaluate(tx plugintypes.TransactionState, value string) bool {

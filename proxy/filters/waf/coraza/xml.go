@@ -7,21 +7,24 @@ import (
 	"io"
 	"regexp"
 	"strings"
+	_ "unsafe" // for go:linkname
 
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 	"github.com/corazawaf/coraza/v3/internal/bodyprocessors"
 )
 
-// Keys of the variable XML. Coraza refuses a rule that selects the second, so only rules on all of XML see its values.
+// Keys of the variable XML. Coraza refuses a rule that selects namespacesKey, so only rules on all of XML see namespaces.
 const (
+	textsKey      = "/*"
 	attributesKey = "//@*"
 	namespacesKey = "//xmlns"
 )
 
-// Makes each core rule that inspects the text of elements inspect attributes too, which the Core Rule Set 4.25.0 omits
-// (GHSA-6jp8-c2w2-x7wr). `SecRuleUpdateTargetByTag` would also reach the rules for headers and paths, which refuse harmless
-// attributes, and it reaches no later rule of a chain. The rules for Java have always inspected attributes. They get all of
-// XML, because a namespace can name a class for XSLT to call.
+// Edits the text of the core rules, so that each rule that inspects the text of elements inspects attributes too. The Core
+// Rule Set 4.25.0 omits attributes (GHSA-6jp8-c2w2-x7wr). The directive `SecRuleUpdateTargetByTag` cannot do this: it would
+// also change the rules for headers and paths, which refuse harmless attributes, and it skips the later rules of a chain.
+// The rules against Java attacks already inspect attributes. Those rules get all of XML, including namespaces, because a
+// namespace can name a class for XSLT to call.
 var withXMLAttributes = strings.NewReplacer("XML:/*|XML://@*", "XML", "XML:/*", "XML:/*|XML://@*")
 
 // Coraza counts every text and attribute against `SecArgumentsLimit`. An ordinary SOAP message can have thousands.
@@ -29,16 +32,33 @@ const xmlValuesPerArgument = 10
 
 type xmlProcessor struct{ plugintypes.BodyProcessor }
 
-func (processor xmlProcessor) ProcessRequest(body io.Reader, variables plugintypes.TransactionVariables, options plugintypes.BodyProcessorOptions) error {
+// Coraza's private reader of XML. With `mayEndEarly`, it returns the values of a truncated document.
+//
+//go:linkname readXMLCut github.com/corazawaf/coraza/v3/internal/bodyprocessors.readXMLCut
+func readXMLCut(reader io.Reader, maxDepth, limit int, mayEndEarly bool) (attributes, texts []string, hasMore bool, err error)
+
+func (processor xmlProcessor) ProcessRequest(reader io.Reader, variables plugintypes.TransactionVariables, options plugintypes.BodyProcessorOptions) error {
+	document, err := io.ReadAll(reader)
+	if err != nil {
+		return err
+	}
 	options.ArgumentLimit *= xmlValuesPerArgument
-	var document bytes.Buffer
-	err := processor.BodyProcessor.ProcessRequest(io.TeeReader(body, &document), variables, options)
-	if err != nil || variables.ArgumentsLimitReached().Get() == "1" {
+	values := variables.RequestXML()
+	err = processor.BodyProcessor.ProcessRequest(bytes.NewReader(document), variables, options)
+	if err != nil {
+		// Coraza drops all values of a malformed document. With `uninspected: pass` such a document reaches the server, as
+		// does a document that the filter has cut at `maxBodySize`, so the rules must still see the values that can be read.
+		attributes, texts, _, _ := readXMLCut(bytes.NewReader(document), options.RequestBodyRecursionLimit, options.ArgumentLimit, true)
+		values.Set(attributesKey, attributes)
+		values.Set(textsKey, texts)
+	}
+	// Counting namespaces has no limit of its own, so it needs a document whose number of values is within the limit.
+	if count := len(values.Get(attributesKey)); count == 0 || count+len(values.Get(textsKey)) >= options.ArgumentLimit {
 		return err
 	}
 	// ModSecurity does not take namespace declarations for attributes, but Coraza does. The core rules would refuse ordinary
-	// ones, such as those of XHTML and of a SOAP service that was written on localhost.
-	declared, values := countNamespaces(&document), variables.RequestXML()
+	// namespaces, such as that of XHTML, or that of a SOAP service that was written on localhost.
+	declared := countNamespaces(bytes.NewReader(document))
 	var attributes, namespaces []string
 	for _, value := range values.Get(attributesKey) {
 		if declared[value] > 0 {
@@ -50,7 +70,7 @@ func (processor xmlProcessor) ProcessRequest(body io.Reader, variables plugintyp
 	}
 	values.Set(attributesKey, attributes)
 	values.Set(namespacesKey, namespaces)
-	return nil
+	return err
 }
 
 var plainURI = regexp.MustCompile(`^(?:https?://|urn:)[\w:/.#-]+$`)
@@ -71,7 +91,7 @@ func countNamespaces(document io.Reader) map[string]int {
 }
 
 func init() {
-	// Coraza reads XML with this list of HTML's empty elements, so the `</param>` of XML-RPC would be malformed.
+	// Coraza closes the elements in this list at once, as HTML does. The `</param>` of XML-RPC would then be malformed.
 	xml.HTMLAutoClose = nil
 	stock, err := bodyprocessors.GetBodyProcessor("xml")
 	if err != nil {

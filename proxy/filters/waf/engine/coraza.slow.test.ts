@@ -1,6 +1,7 @@
-// What the committed module does with XML bodies and with patterns. test/interop/tools/coraza.test.ts compares it with Coraza.
+// What the committed module does with bodies, patterns and custom rules.
+// test/interop/tools/coraza.test.ts compares it with Coraza.
 
-import { describe, expect, it, vi } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { inspected, statementsOf } from '#test/support/servers/native-coraza.ts';
 import { Coraza } from './coraza.ts';
 
@@ -9,8 +10,8 @@ vi.setConfig({ testTimeout: 120_000 });
 const coraza = new Coraza();
 expect(coraza.load('core', statementsOf({})).error).toBeUndefined();
 
-function outcomeOf(body: string, ruleSet = 'core'): string {
-  const { verdict } = coraza.inspect(ruleSet, inspected('/orders', { 'Content-Type': 'text/xml' }, body));
+function outcomeOf(body: string, ruleSet = 'core', type = 'text/xml'): string {
+  const { verdict } = coraza.inspect(ruleSet, inspected('/orders', { 'Content-Type': type }, body));
   if (verdict === undefined) return 'error';
   if (verdict.tooManyValues) return 'too many values';
   if (verdict.malformed) return 'malformed';
@@ -94,6 +95,95 @@ describe('harmless XML', () => {
     const outcomes = [50, 51].map((count) => outcomeOf(`<a>${'<b>1</b>'.repeat(count)}</a>`, 'few'));
     expect(outcomes).toEqual(['passed', 'too many values']);
   });
+});
+
+it.each([
+  ['is cut off', `<a><b>${script}</b><c>te`],
+  ['has an undefined entity', `<a><b c="${script}"/>&nbsp;</a>`],
+])('inspects the readable values of XML that %s, for `uninspected: pass`', (_, body) => {
+  const { verdict } = coraza.inspect('core', inspected('/', { 'Content-Type': 'text/xml' }, body));
+  expect(verdict).toMatchObject({ malformed: true, refusal: { status: 403 } });
+});
+
+describe('a multipart body', () => {
+  const rule = 'SecRule ARGS|FILES "@contains evil" "id:1,phase:2,deny"';
+  const form = 'multipart/form-data; boundary=cut';
+  const part = (parameters: string, ...headers: string[]): string =>
+    [`Content-Disposition: form-data${parameters}`, ...headers, '', 'tea'].join('\r\n');
+  const bodyOf = (parts: readonly string[], boundary = 'cut'): string =>
+    `${parts.map((one) => `--${boundary}\r\n${one}\r\n`).join('')}--${boundary}--\r\n`;
+  const file = '; name="a"; filename="a.txt"';
+  const encoded = (name: string): string =>
+    `; name=a; filename="=?utf-8?B?${Buffer.from(name).toString('base64')}?="; filename*=utf-8''%C3%A4.txt`;
+  beforeAll(() => expect(coraza.load('forms', statementsOf({ loadOwaspCrs: false }, rule)).error).toBeUndefined());
+
+  it.each([
+    ['passed', 'a file that is declared binary', part(file, 'Content-Transfer-Encoding: binary')],
+    ['passed', 'a field that is declared 8bit', part('; name="a"', 'content-transfer-encoding: 8bit')],
+    ['passed', 'no space before the file name', part('; name="a";filename="a.txt"')],
+    [
+      'passed',
+      'the date and size of a file',
+      part('; filename="a.txt"; modification-date="Mon, 04 Jan 2027 10:00:00 GMT"; size=3; name="a"'),
+    ],
+    ['passed', 'a file name in two encodings', part(encoded('ä.txt'))],
+    ['refused', 'an attack in a harmless form', part('; name="a";filename="evil"', 'Content-Transfer-Encoding: 7bit')],
+    ['malformed', 'two different file names', part(encoded('evil'))],
+    ['malformed', 'an encoded field', part('; name="a"', 'Content-Transfer-Encoding: base64')],
+    [
+      'malformed',
+      'a second encoding',
+      part('; name="a"', 'Content-Transfer-Encoding: binary', 'Content-Transfer-Encoding: base64'),
+    ],
+    ['malformed', 'a folded encoding', part('; name="a"', 'Content-Transfer-Encoding: binary', ' base64')],
+    ['malformed', 'no space after the file name', part('; filename="a.txt";name="a"')],
+    ['malformed', 'only `filename*`', part(`; name="a"; filename*=utf-8''a`, 'Content-Transfer-Encoding: binary')],
+  ])('is %s with %s', (outcome, _, one) => expect(outcomeOf(bodyOf([one]), 'forms', form)).toBe(outcome));
+
+  it.each([
+    ['150 files', form, bodyOf(Array.from({ length: 150 }, () => part(file)))],
+    ['a boundary of stars', 'multipart/form-data;boundary=*****', bodyOf([part(file)], '*****')],
+    [
+      'a batch with nested parts',
+      'multipart/mixed; boundary=cut',
+      bodyOf([`Content-Type: multipart/mixed; boundary=set\r\n\r\n${bodyOf(['\r\nDELETE /a HTTP/1.1'], 'set')}`]),
+    ],
+  ])('passes with %s', (_, type, body) => expect(outcomeOf(body, 'forms', type)).toBe('passed'));
+
+  it('shows its headers to the core rules as they were sent', () => {
+    expect(outcomeOf(bodyOf([part(file, 'Content-Transfer-Encoding: binary')]), 'core', form)).toBe('refused');
+  });
+});
+
+const noTea = 'SecRule ARGS "@contains tea" "id:1,phase:1,deny"';
+const chain = 'SecRule ARGS "@rx ." "id:2,phase:1,pass,chain';
+
+it.each([
+  [`SecDefaultAction "phase:1,log,block"\n${noTea}`, 'a b'],
+  ['SecDefaultAction "phase:1,block,log"\nSecRule ARGS "@contains tea" "id:1,phase:1,block"', ''],
+  [`${chain}"\nSecRule ARGS:a "@rx ." "t:none, skipAfter:END"\n${noTea}\nSecMarker END`, 'a b'],
+  [`${chain}"\nSecRule ARGS:a "@rx ." skip:1\n${noTea}`, 'a b'],
+  [`${chain},skip:1"\nSecRule ARGS:a "@rx ." "msg:'a,skip:1'"\n${noTea}`, 'b'],
+  [`${noTea}\nSecRuleUpdateActionById 1 "id:1,pass"`, ''],
+  [`${noTea}\nSecRuleUpdateActionById 1 id:1`, 'a b'],
+  [`${noTea}\nSecRuleUpdateTargetById 1 "!ARGS:a" "!ARGS:b"`, 'a'],
+  [`${noTea}\nSecRuleUpdateTargetById 1 "!ARGS:a, !ARGS:b"`, 'a'],
+  [`${noTea}\nSecRuleUpdateTargetById 1 REQUEST_URI ARGS`, 'a b'],
+  [`${noTea}\nSecRuleUpdateTargetById 1 "!ARGS:a|!ARGS:b"`, ''],
+])('loads %j, and then refuses tea in the arguments "%s"', (rules, expected) => {
+  expect(coraza.load('one', statementsOf({ loadOwaspCrs: false }, rules)).error).toBeUndefined();
+  const refused = ['a', 'b'].filter((name) => coraza.inspect('one', inspected(`/?${name}=tea`)).verdict?.refusal);
+  expect(refused.join(' ')).toBe(expected);
+});
+
+it.each([
+  ['/health?a=tea', false],
+  ['/%68ealth?a=tea', false],
+  ['/admin?a=tea&b=%0A/health', true],
+])('with a rule that exempts REQUEST_URI ^/health, refuses %s: %s', (target, isRefused) => {
+  const rules = `SecRule REQUEST_URI "@rx ^/health" "id:2,phase:1,pass,ctl:ruleEngine=Off"\n${noTea}`;
+  expect(coraza.load('one', statementsOf({ loadOwaspCrs: false }, rules)).error).toBeUndefined();
+  expect(coraza.inspect('one', inspected(target)).verdict?.refusal !== undefined).toBe(isRefused);
 });
 
 it.each([

@@ -3,6 +3,7 @@
 import { maxInspectedBytes, defaultInspectedBytes } from '../fields.ts';
 import type { WafSpec } from '../schema.ts';
 import { exclusionRule } from './exclusions.ts';
+import { withoutRefusedForms } from './refused-forms.ts';
 import { canRefuse, type CustomRules, readCustomRules, type Statement } from './seclang.ts';
 import { coreFiles, coreFilesNamed } from './vocabulary.ts';
 
@@ -22,7 +23,7 @@ const firstGeneratedId = 2_100_000_000;
 export function buildRuleSet(spec: WafSpec, source: string): RuleSet {
   const custom = readCustomRules(source);
   const { settings } = custom;
-  const statements = custom.statements.map(withLoadableXPaths);
+  const statements = custom.statements.map(withoutRefusedForms);
   const files = selectCoreFiles(spec, custom);
   const blocks = spec.mode === 'block' && canRefuse(custom);
   const engine = settings.get('secruleengine') ?? 'on';
@@ -54,18 +55,6 @@ export function buildRuleSet(spec: WafSpec, source: string): RuleSet {
       settings.get('secrequestbodylimitaction') !== 'processpartial' &&
       (engine === 'on' || !blocks),
   };
-}
-
-/** The variables of a rule, and among them an XPath other than `/*` and `//@*`. */
-const variableList = /^(?:SecRule|SecRuleUpdateTargetBy\w+ \S+) \S+/gim;
-const otherXPath = /(?<=\bXML:)(?!(?:\/\*|\/\/@\*)(?:[|"]|$))(?=\/)/gi;
-
-/**
- * Coraza has no XPath, so such a variable is always empty. Coraza refuses to load the rule unless the path is relative, and
- * that would stop a firewall whose rules have loaded with earlier releases.
- */
-function withLoadableXPaths({ line, text }: Statement): Statement {
-  return { line, text: text.replaceAll(variableList, (list) => list.replaceAll(otherXPath, '.')) };
 }
 
 function generated(texts: readonly string[]): Statement[] {
