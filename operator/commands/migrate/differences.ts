@@ -28,9 +28,9 @@ interface IngressFacts {
   /** The Ingress has no default backend, and one of its hosts has no path `/` in any Ingress. */
   readonly lacksRoot: boolean;
   readonly hasDefaultBackend: boolean;
-  /** Another Ingress has one of its hosts. Canaries do not count. */
+  /** Another Ingress has one of this Ingress's hosts. Canaries do not count. */
   readonly sharesHost: boolean;
-  /** Such an Ingress was created in the same second. */
+  /** Another Ingress has one of this Ingress's hosts, and was created in the same second. */
   readonly sharesAge: boolean;
 }
 
@@ -134,6 +134,14 @@ const differences: readonly Rule[] = [
       ),
   ],
   [
+    'location-is-path',
+    'a `location` in `server-snippet` that equals a path of type ImplementationSpecific gets the requests of that path; ingress-nginx gives them to the backend of the path, so remove the `location` if they should go there',
+    ({ option, paths }) =>
+      [...option('server-snippet').matchAll(/\blocation\s+(?:\^~\s*)?(\/[^\s{]*[^\s{/])\s*\{/g)].some(([, written]) =>
+        paths.some(({ path, pathType }) => path === written && pathType === 'ImplementationSpecific'),
+      ),
+  ],
+  [
     'unrewritten-default',
     '`rewrite-target` does not change the requests for `defaultBackend`; give that backend the path `/` to rewrite them',
     ({ option, hasDefaultBackend }) => hasDefaultBackend && /^[/$]/.test(option('rewrite-target')),
@@ -211,7 +219,7 @@ export function remarksOn(
 ): Record<'differences' | 'checks', Remark[]> {
   const rooted = new Set(ingresses.flatMap((ingress) => rulesOf(ingress).filter(hasRoot).map(hostOf)));
   const stable = ingresses.filter(({ annotations }) => parseFlag(annotations[`${nginxPrefix}canary`] ?? '') !== true);
-  /** The Ingresses that have a host in common with another one of the same `group`. */
+  /** The Ingresses that have a host in common with another Ingress for which `group` returns the same text. */
   const sharing = (group: (ingress: RawObject) => string): Set<RawObject> => {
     const claims = stable.flatMap((ingress) =>
       [...new Set(rulesOf(ingress).map(hostOf))].map((host) => ({ ingress, key: `${host} ${group(ingress)}` })),

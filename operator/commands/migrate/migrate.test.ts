@@ -101,6 +101,11 @@ describe('easegress migrate nginx', () => {
       [nginxIngress('a', { 'rewrite-target': 'https://b.test/$1' })],
     ],
     [
+      'location-is-path',
+      [nginxIngress('a', { 'server-snippet': 'location /a { deny all; }' }, { paths: { '~/a': 'app' } })],
+      [nginxIngress('a', { 'server-snippet': 'location /a { deny all; }' }, { paths: { '/a': 'app', '~/': 'app' } })],
+    ],
+    [
       'unrewritten-default',
       [nginxIngress('a', { 'rewrite-target': '/b' }, { spec: { defaultBackend: backend('app') } })],
       [nginxIngress('a', { 'rewrite-target': '/b' })],

@@ -10,6 +10,8 @@ let gateway: NginxWorld;
 
 const alternating = 'allow 10.0.0.1; deny 10.0.0.2; '.repeat(5);
 
+const denials = 'location /admin { deny all; } location ^~ /metrics { deny all; }';
+
 beforeAll(async () => {
   gateway = await startNginxWorld(
     [
@@ -23,6 +25,12 @@ beforeAll(async () => {
       ),
       nginxIngress('private', internal),
       nginxIngress('private-2', {}, { host: 'private', paths: { '~/public': 'other' } }),
+      nginxIngress(
+        'walled',
+        { 'server-snippet': denials },
+        { paths: { '/': 'app', '~/admin': 'app', '~/open': 'app' } },
+      ),
+      nginxIngress('walled-2', {}, { host: 'walled', paths: { '~/metrics': 'other' } }),
       nginxIngress('moving', { 'configuration-snippet': 'rewrite ^/go(/.*) $1 last;' }),
       nginxIngress('moving-2', internal, { host: 'moving', paths: { '~/admin': 'app' } }),
       nginxIngress('rewrite-2', {}, { host: 'rewrite', paths: { '/docs': 'other' } }),
@@ -120,6 +128,10 @@ describe('an Ingress for ingress-nginx', () => {
     ['plain', '/prefix', 'app /prefix'],
     ['private', '/public/a', 'other /public/a'],
     ['private', '/public-keys', '403'],
+    ['walled', '/admin', '403'],
+    ['walled', '/admin/a', '403'],
+    ['walled', '/metrics', '403'],
+    ['walled', '/open', 'app /open'],
     ['moving', '/go/admin/a', '403'],
     ['moving', '/go/admins', 'app /admins'],
     ['plain', '/dir?a', '301 http://plain/dir/?a'],

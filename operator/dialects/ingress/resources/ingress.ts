@@ -67,7 +67,7 @@ export interface IngressPath {
   readonly index: number;
   readonly type: 'Exact' | 'Prefix';
   readonly path: string;
-  /** The path type is ImplementationSpecific. Set only for ingress-nginx, and only matters among expressions. */
+  /** The path type is ImplementationSpecific. Set only for ingress-nginx, where it changes the path's rank. */
   readonly specific?: true;
   readonly backend: IngressBackend;
   /** An ACME challenge (RFC 8555 8.3), which is never redirected. */

@@ -66,7 +66,7 @@ function serviceOf(
   return at === undefined ? null : { name: rest.slice(0, at), port: Number(rest.slice(at + 1)) || rest.slice(at + 1) };
 }
 
-type Path = Pick<IngressPath, 'type' | 'path'>;
+type Path = Pick<IngressPath, 'type' | 'path' | 'specific'>;
 
 /** The locations of `path`, and of the host's other paths that a snippet's rewrite of it could match. */
 export function pathLocations(
@@ -75,7 +75,14 @@ export function pathLocations(
   { share, paths }: { readonly share: NginxShare; readonly paths: readonly HostPath[] },
 ): PathLocation[] | undefined {
   if (snippets === null || !searches(snippets)) return undefined;
-  if (!reroutes(snippets)) return locationsOf(path, share.regexp, false);
+  const written = [...snippets.locations, ...snippets.guards].filter(({ modifier }) => ['', '^~'].includes(modifier));
+  // A snippet's `location /admin { deny all; }` takes the requests of the ImplementationSpecific path `/admin`. In
+  // ingress-nginx the path's own locations `= /admin` and `/admin/` would win, and the path would be open.
+  const locations = (one: Path, foreign: boolean): PathLocation[] =>
+    one.specific === true && !share.regexp && written.some((location) => location.path === one.path)
+      ? [{ modifier: '', path: one.path, foreign }]
+      : locationsOf(one, share.regexp, foreign);
+  if (!reroutes(snippets)) return locations(path, false);
   const own = [...new Set([...paths.map((one) => one.path), path])];
   const isPublic = (one: Path): boolean => publicPaths.some((prefix) => one.path.startsWith(prefix));
   const alike = own.filter(
@@ -90,10 +97,7 @@ export function pathLocations(
   const foreign = [...own.filter((one) => !alike.includes(one)), ...others].filter(
     (one) => share.regexp || alike.some((outer) => one.path.startsWith(outer.path)),
   );
-  return [
-    ...alike.flatMap((one) => locationsOf(one, share.regexp, false)),
-    ...foreign.flatMap((one) => locationsOf(one, share.regexp, true)),
-  ];
+  return [...alike.flatMap((one) => locations(one, false)), ...foreign.flatMap((one) => locations(one, true))];
 }
 
 function locationsOf({ type, path }: Path, isRegexp: boolean, foreign: boolean): PathLocation[] {
