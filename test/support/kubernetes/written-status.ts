@@ -46,6 +46,7 @@ const somebody = 'somebody-else';
 
 export interface AuditLine {
   readonly verb: string;
+  readonly user: { readonly username: string };
   readonly objectRef: { readonly resource: string; readonly name?: string; readonly subresource?: string };
   readonly responseStatus: { readonly code: number };
   readonly requestURI: string;
@@ -57,8 +58,9 @@ export async function operatorWrites(namespace: TestNamespace): Promise<readonly
   const lines = (await readFile(auditLog, 'utf8')).split('\n').filter((line) => line.includes(`"${namespace.name}"`));
   return lines
     .map((line) => JSON.parse(line) as AuditLine)
-    .filter(({ objectRef: { resource, subresource }, requestURI }) => {
-      const somebodyElse = requestURI.includes(`fieldManager=${somebody}`);
+    .filter(({ objectRef: { resource, subresource }, requestURI, user }) => {
+      // The API server sometimes writes the Event ClusterIPNotAllocated for a Service that it has just created.
+      const somebodyElse = requestURI.includes(`fieldManager=${somebody}`) || user.username === 'system:apiserver';
       return (subresource === 'status' || resource === 'events') && !somebodyElse;
     });
 }
