@@ -1,5 +1,5 @@
 // Warnings of `migrate nginx` for differences that depend on several Ingresses, or on their certificates. The compiler
-// does not report them, because these Ingresses are valid. Each comment names the place in ingress-nginx 1.15.
+// does not report them, because these Ingresses are valid. Names in brackets are functions of ingress-nginx 1.15.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { coversHost } from '#operator/compile/listeners/secret-pairs.ts';
@@ -60,7 +60,8 @@ export function hostDifferences(objects: readonly RawObject[], input: Input, che
 function uncertifiedNames(ingresses: readonly Ingress[], { units, findings }: CheckResult): Diagnostic[] {
   const certified = [
     ...[...units.values()].flatMap(({ unit }) => (unit.kind === 'certificate' ? unit.content.names : [])),
-    // A Secret may be absent from the input. The compiler warns if it is present, and lacks a host of its entry.
+    // The input may lack the Secrets, so every host that `tls` lists counts as certified. If a Secret is present and its
+    // certificate lacks such a host, the compiler already warns.
     ...ingresses.flatMap(({ spec }) => [...certifiedHosts(spec).values()].flat()),
   ];
   const warned = findings.filter(({ code }) => code === 'CertificateNameMismatch');
@@ -113,7 +114,7 @@ function otherRanks(places: readonly Place[]): Diagnostic[] {
   });
 }
 
-/** The order of expressions: the longest first, then in reverse alphabetical order. */
+/** The order in which ingress-nginx tries the paths of a host: the longest first, then in reverse alphabetical order. */
 function sortsBefore(a: string, b: string): boolean {
   return a.length === b.length ? a > b : a.length > b.length;
 }
@@ -138,7 +139,7 @@ function widerCanary(
   return [diagnostic('AnnotationDiffers', raw, 'spec.rules', message)];
 }
 
-/** ingress-nginx has one balancer for a Service's port, whichever Ingress leads to it (`createUpstreams`). */
+/** ingress-nginx has one balancer for a Service's port, shared by all Ingresses with that backend (`createUpstreams`). */
 function sharedBalancing(places: readonly Place[]): Diagnostic[] {
   const balancingOf = ({ route }: Ingress): unknown => [route.affinity?.cookie, route.pool.loadBalance];
   const users = [...new Set(places.map(({ ingress }) => ingress))];

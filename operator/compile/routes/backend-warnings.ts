@@ -36,11 +36,11 @@ interface Traits {
   readonly limits: readonly Limit[];
 }
 
-/** A filter that only acts on some requests, and sees them as the route passes them on. */
+/** A filter that only acts on the requests that its `urls` select, such as a RateLimiter. */
 interface Limit {
   readonly title: string;
   readonly selectors: readonly Selector[];
-  /** Set instead if this earlier filter rewrites the path so that no selector matches, whatever the route is. */
+  /** The name of an earlier filter that rewrites the path so that no selector matches, whatever the route is. */
   readonly idleAfter?: string;
 }
 
@@ -89,7 +89,7 @@ function traitsOf(content: PipelineContent): Traits {
   };
 }
 
-/** The filter that changes the path before the filter `name`, if there is only one and all requests pass it. */
+/** The filter that changes the path before the filter `name`, if exactly one filter does so and no request skips it. */
 function soleRewriter({ flow }: PipelineContent, visits: readonly Visit[], name: string): Visit | undefined {
   const isStraight = flow.every(
     ({ jumpIf, parallel, path, request, namespace }) =>
@@ -142,7 +142,7 @@ export function backendWarnings(read: Reader, spec: HttpServerSpec, object: Orig
   found.push(...serverOrderWarnings(read, spec, object, global));
   if (!global.every((side) => side.keepsPath)) return found;
   const route = { object, isRadix: spec.routerKind === 'RadixTree', rewrite: 'rewriteTarget' };
-  // A limit may be meant for a path that has an error, and whose fields are therefore unknown.
+  // The fields of a path with an error are unknown, and a limit may be meant for that path. So its backend gets no warning.
   const unknown = new Set(
     spec.rules.flatMap(({ paths }) => paths.flatMap((path) => (path.refused ? path.backend : []))),
   );

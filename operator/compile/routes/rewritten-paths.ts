@@ -16,7 +16,7 @@ export function mayMatchAfterRoute(url: PathText, path: Passed, isRadix: boolean
   );
 }
 
-/** Unlike a route, a filter also passes on the paths that it does not rewrite. */
+/** Whether `url` can match after a filter's rewrite. Unlike a route, a filter also passes on paths that it does not rewrite. */
 export function mayMatchAfterFilter(url: PathText, { prefix, regexp, target }: PathRewrite): boolean {
   const matched = regexp === undefined ? plainText('prefix', prefix ?? '') : regexpText(regexp.replace('(/|$)', ''));
   if (matched.kind !== 'prefix' || wholeMatch.test(target)) return true;
@@ -24,6 +24,7 @@ export function mayMatchAfterFilter(url: PathText, { prefix, regexp, target }: P
   return prefix === '/' ? mayOverlap(plainText('prefix', start), url) : !namesReplaced(url, matched.start, start);
 }
 
+/** `$0` in the target of a rewrite, which keeps the text that was matched. */
 const wholeMatch = /\$\{?0/;
 
 /** The paths that the pipeline can get from this route. */
@@ -52,7 +53,10 @@ function targetStart({ pathRegexp, rewriteTarget }: Passed, isRadix: boolean): s
   return pathRegexp === '' ? rewriteTarget : rewriteTarget.replace(/\$.*/s, '');
 }
 
-/** If `/api/` becomes `/`, a limit on `/api/login` is meant for the client's path, not for `/api/api/login`. */
+/**
+ * Whether a limit's URL starts with the text that the rewrite removes. If `/api/` becomes `/`, a limit on `/api/login` only
+ * matches requests for `/api/api/login`, so its author must have meant the path before the rewrite.
+ */
 function namesReplaced({ start }: PathText, replaced: string, target: string): boolean {
   const folder = replaced.replace(/\/?$/, '/');
   const isBelow = (text: string): boolean => `${text}/`.startsWith(folder);

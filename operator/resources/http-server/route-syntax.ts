@@ -26,7 +26,7 @@ type Path = RuleFields['paths'][number];
 /** Caches the findings of each rule, with paths relative to the rule, because an edit usually changes only one rule. */
 const checked = { radix: new WeakMap<RuleFields, Finding[]>(), ordered: new WeakMap<RuleFields, Finding[]>() };
 
-/** `fields` lacks the fields that have `errors`, so a path with an error gets no warnings: they could be wrong. */
+/** Invalid fields were already removed from the rules. A path with one of `errors` gets no warnings, which could be wrong. */
 export function literalFindings({ rules, routerKind }: HttpServerFields, errors: readonly Finding[]): Finding[] {
   const isRadix = routerKind === 'RadixTree';
   const pathOf = ({ path }: Finding): string => path.slice(0, ['spec', 'rules', 0, 'paths', 0].length).join('/');

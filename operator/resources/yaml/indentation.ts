@@ -1,10 +1,10 @@
 // YAML 1.2 wants the later lines of a quoted text, or of a list or map in brackets, to be indented more than their key.
-// kubectl's parser does not, and many manifests have a closing bracket right below its key. Leading spaces mean nothing
-// in such lines, so this file adds the missing ones. Every line keeps its number.
+// kubectl's parser has no such rule, and many manifests have a closing bracket right below its key. Leading spaces mean nothing
+// in such lines, so this file adds the missing spaces. Every line keeps its number.
 
 import { YAMLException } from 'js-yaml';
 
-/** Runs `parse` on the text, and again with the missing spaces if the parser asks for them. */
+/** Runs `parse` on the text, and again with the missing spaces if the parser reports too little indentation. */
 export function withLooseIndentation<T>(text: string, parse: (text: string) => T): T {
   try {
     return parse(text);
@@ -14,7 +14,10 @@ export function withLooseIndentation<T>(text: string, parse: (text: string) => T
   }
 }
 
-/** Keeps time and memory linear, even if many short lines follow a key that is indented by thousands of spaces. */
+/**
+ * The most spaces that are added for each character of the text. The limit keeps time and memory linear, even if many short
+ * lines follow a key that is indented by thousands of spaces.
+ */
 const maxGrowth = 8;
 
 function indented(text: string): string {
@@ -41,7 +44,7 @@ interface EnclosedValue {
   readonly column: number;
 }
 
-/** Finds the values in quotes or brackets, up to the first one that is not closed. The parser reports that one. */
+/** Finds the values in quotes or brackets, up to the first value that is not closed, which the parser then reports. */
 function* enclosedValues(text: string): Generator<EnclosedValue> {
   let column = -1;
   // In a plain or block scalar, the lines that are indented more than its key are only text.
@@ -91,7 +94,10 @@ const quotedText = /"[^"\\]*(?:\\[^][^"\\]*)*"|'[^']*(?:''[^']*)*'(?!')/y;
 /** Within brackets: white space, a comment, an indicator, an anchor or tag, or a plain scalar. */
 const otherToken = /\s+|#[^\n]*|[[\]{},:?]|[&!][^\s,[\]{}]*|[^][^]*?(?=[[\]{},]|:\s|\s#|$)/y;
 
-/** If the value is not closed, `end` is where the mistake probably is, so that the parser reads up to there. */
+/**
+ * Finds the end of the value in quotes or brackets at `start`. If the value is not closed, `end` is the probable place of
+ * the mistake. Lines are only indented up to that place, so that the parser reports its error there.
+ */
 function enclosedEnd(text: string, start: number): { end: number; isClosed: boolean } {
   let [at, depth] = [start, 0];
   do {

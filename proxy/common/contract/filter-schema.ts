@@ -81,7 +81,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly rendersErrors?: true;
   /** For a filter with a role: whether it may change the method or the path of a request. */
   readonly changesPath?: (spec: z.infer<S>) => boolean;
-  /** How it changes the path, if that is known in advance. */
+  /** How the filter changes the path of a request, if the spec alone determines that. */
   readonly pathRewrite?: (spec: z.infer<S>) => PathRewrite | undefined;
   /** Whether its result is never empty, so that the flow only continues by `jumpIf`. */
   readonly neverPasses?: (spec: z.infer<S>) => boolean;

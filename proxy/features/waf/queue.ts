@@ -95,7 +95,8 @@ export function isLarge(job: Job): boolean {
     const { buffer, byteOffset, length } = job.request ?? new Uint8Array();
     const request = Buffer.from(buffer, byteOffset, length);
     let size = request.length;
-    // Commas separate the values of JSON, ampersands those of forms, and `<` those of XML, besides its attributes.
+    // Commas separate the values of JSON, ampersands those of forms, and `<` the texts of XML. `=` and a quote start
+    // an attribute of XML.
     for (const separator of [',', '&', '<', '="', "='"])
       for (let at = 0; size <= wafLimits.smallRequestBytes && (at = request.indexOf(separator, at) + 1) > 0;)
         size += wafLimits.bytesOfValue;

@@ -1,4 +1,5 @@
-// Warns if an Ingress rewrites the path before a Pipeline that is its backend, and a limit there matches no such path.
+// Warns if an Ingress rewrites paths for a backend that is a Pipeline, and a rate limit in that Pipeline matches none of the
+// rewritten paths.
 // Attached filters need no check, because they run before the rewrite.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';

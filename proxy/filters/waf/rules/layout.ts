@@ -1,6 +1,7 @@
 // Splits SecLang into directives. Coraza wants one directive on each line. libmodsecurity 3 (`seclang-scanner.ll`) also
-// takes a value on the next line, a comment after a directive, and several directives on one line, as a folded YAML
-// text has them. A line that is no part of a directive becomes a directive of its own, so that it is reported.
+// takes a value on the next line, a comment after a directive, and several directives on one line, which is what YAML's
+// folded style produces. A line that belongs to no directive becomes a directive of its own, which seclang.ts then reports
+// as unknown.
 
 import * as known from './vocabulary.ts';
 
@@ -41,7 +42,7 @@ function isName(token: string): boolean {
 interface LogicalLine {
   readonly line: number;
   readonly text: string;
-  /** The line above it, without its indentation. */
+  /** The source line above the first line of `text`, without its indentation. */
   readonly previous: string;
 }
 
@@ -50,7 +51,7 @@ function logicalLines(source: string): LogicalLine[] {
   const lines: { line: number; text: string; previous: string }[] = [];
   const parts = source.split(/\r\n?|\n/).map((part) => part.trim());
   let isContinued = false;
-  // The start of a quoted text that is still open.
+  // The first characters of a quoted text whose closing quote has not come yet.
   let open: string | null = null;
   for (const [index, part] of parts.entries()) {
     if (part === '' || part.startsWith('#')) continue;

@@ -70,7 +70,7 @@ export interface Route {
   /** Comes after `steps`, and is skipped if one of them yields a result. */
   redirect: Action | null;
   rewriteTarget: string;
-  /** Sets X-Forwarded-Prefix. */
+  /** Sets X-Forwarded-Prefix. It is not among `requestHeaders`, because a path that equals `rewriteTarget` omits it. */
   forwardedPrefix?: Action;
   limits: FilterFields[];
   /** The first rule that matches the client's address decides. */

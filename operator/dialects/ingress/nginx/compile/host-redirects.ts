@@ -1,6 +1,6 @@
-// Redirects to another host go before the redirect to HTTPS, as in ingress-nginx, whose `return` and `rewrite` run before
-// its Lua code. A name that only redirects often has no certificate, so a visitor who went to HTTPS first would get a
-// certificate error. Whatever can reach a backend or a login keeps the redirect to HTTPS.
+// Redirects to another host go before the redirect to HTTPS, as in ingress-nginx, where `return` and `rewrite` run before
+// the Lua code that redirects to HTTPS. A name that only redirects often has no certificate, so a visitor who went to HTTPS
+// first would get a certificate error. Each path that can reach a backend or a login keeps its redirect to HTTPS.
 
 import { objectUnit } from '#proxy/common/contract/units/names.ts';
 import type { PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
@@ -14,8 +14,8 @@ import { searches } from '../snippets/phases.ts';
 import { withSubstitute } from './substitutes.ts';
 
 /**
- * Whether every request for a path is redirected to a host other than `names`. `pattern` is the path's expression;
- * without one, `rewrite-target` does not apply.
+ * Whether every request for a path is redirected to a host other than `names`. `pattern` is the path's regular
+ * expression. `rewrite-target` does not apply to a path without an expression.
  */
 export function leavesHost(route: Readonly<Route>, pattern: string | undefined, names: readonly string[]): boolean {
   // A client certificate can only be checked over HTTPS.
@@ -25,7 +25,7 @@ export function leavesHost(route: Readonly<Route>, pattern: string | undefined, 
   return target !== undefined && !names.includes(target);
 }
 
-/** The target of the redirect or rewrite that all requests get; `` if a snippet may decide otherwise. */
+/** The target of the redirect or rewrite that all requests get. Empty if a snippet may treat some requests differently. */
 function certainLocation({ snippets, redirect }: Readonly<Route>, rewriteTarget: string): string {
   const annotated = redirect?.respond?.location ?? rewriteTarget;
   if (snippets === null) return annotated;
@@ -39,16 +39,19 @@ function certainLocation({ snippets, redirect }: Readonly<Route>, rewriteTarget:
 export interface WwwRedirect {
   /** The name that `from-to-www-redirect` redirects to the host. */
   readonly from: string;
-  /** A path whose pipeline sends that redirect, and has no backend. */
+  /** A path without a backend, whose pipeline sends the redirect from that name to the host. */
   readonly path: PathContent;
   readonly balancer: BalancerSettings;
 }
 
-/** Takes the redirected name from the owner of its host, on the listener for plain HTTP. */
+/**
+ * An owner and a rule that answer plain HTTP requests for the name `from`. That name is also an alias in the host's own
+ * owner unit, which would redirect it to HTTPS, so the new owner must take precedence.
+ */
 export function wwwUnits(source: Source, listener: string, { from, path, balancer }: WwwRedirect): CompiledUnit[] {
   const content: RuleContent = { hosts: hostMatches(from), ipFilter: null, paths: [{ ...path, pathPrefix: '/' }] };
   const rule = emit('rule', objectUnit('rule', source.origin, from, 'www'), content, [source]);
-  // The key of a host's owner is the host, which sorts after a space.
+  // Among owners of equal rank the smaller key wins. The host's owner has the host as its key, and a space sorts before it.
   const precedence = { rank: 1, createdAt: '', key: ` ${rule.unit.name}` };
   const owner = { ...ownerContent(listener, precedence, [rule.unit.name]), ...balancer };
   const unit = emit('owner', objectUnit('owner', source.origin, from, 'www'), owner, [source]);

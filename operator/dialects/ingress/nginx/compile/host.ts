@@ -42,7 +42,7 @@ export interface NginxShare {
    */
   readonly balancer: BalancerSettings;
   readonly aliases: readonly string[];
-  /** This Ingress belongs to the namespace that holds the host, and so decides on its aliases. */
+  /** This Ingress belongs to the namespace that holds the host, so it may give the host aliases. */
   readonly ownsAliases: boolean;
   /** Keys of the paths of other Ingresses, if a snippet of this one may rewrite a path into them. */
   readonly otherPlaces: readonly string[];

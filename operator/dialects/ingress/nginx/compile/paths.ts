@@ -56,8 +56,9 @@ function readPattern(path: IngressPath, { route, closed }: Translation): PathRea
 }
 
 /**
- * Whether, among expressions, a path also competes with a slash added, and so ranks as one character longer.
- * ingress-nginx only counts the text as written. Its order could give a protected path's requests to another Ingress.
+ * On a host whose paths are regular expressions, the longest path wins. This returns whether a prefix such as `/api` also
+ * counts as `/api/`, which is one character longer. ingress-nginx only counts the path as written, but that order could
+ * give the requests of a protected path to another Ingress.
  */
 export function ranksWithSlash(route: Readonly<Route>, path: IngressPath): boolean {
   return path.type === 'Prefix' && path.specific !== true && !path.path.endsWith('/') && !isRegexp(route, path);

@@ -43,9 +43,9 @@ export interface RulePaths {
   readonly contents: PathContent[];
   /** The paths for proxies that are too old to run the annotations (substitutes.ts). */
   readonly plain: PathContent[];
-  /** Those of `contents` that redirect all requests to another host (host-redirects.ts). */
+  /** The paths in `contents` that redirect all requests to another host (host-redirects.ts). */
   readonly leaving?: ReadonlySet<PathContent>;
-  /** Only set if the host is redirected to HTTPS. */
+  /** The redirect of `from-to-www-redirect`. Only set if it has to go before the host's redirect to HTTPS. */
   readonly www?: WwwRedirect;
 }
 
