@@ -20,6 +20,12 @@ import type { ThreadFeature } from './worker/thread-feature.ts';
 import type { ThreadStart } from './worker/thread-settings.ts';
 import { assemblePlane, countCachedNames, logThrough } from './worker/thread.ts';
 
+/**
+ * Node cuts small buffers from a shared block, which stays in memory for as long as any of those buffers. Each TLS
+ * connection keeps such a buffer, with its ALPN names, and with Node 26's default would keep a block of 64 KiB.
+ */
+const bufferPoolBytes = 8 * 1024;
+
 /** Runs a worker. An uncaught error ends it, and the main thread starts a new one. */
 export function runThread(features: readonly ThreadFeature[]): void {
   const port = parentPort;
@@ -45,6 +51,7 @@ export function startPlane(
   answer: (message: FromThread) => void,
   features: readonly ThreadFeature[],
 ): DataPlane {
+  Buffer.poolSize = bufferPoolBytes;
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
   // The cache belongs to the thread, so the planes of the warm-up must not report its size.

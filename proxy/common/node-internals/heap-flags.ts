@@ -1,13 +1,41 @@
 // Steers how V8's heaps grow and shrink. The flags belong to the process, so the main thread sets them for all threads.
 // docs/internals/decisions/0017-steering-v8.md lists every flag with its measured gain.
 //
-// Optional, except for keepHeapsMeasurable(): without the flags, heaps grow larger and pauses discard compiled code.
+// Optional, except for keepHeapsMeasurable(): without the flags, collections stall requests for longer, heaps grow larger,
+// and pauses in the traffic discard compiled code.
 // Relies on flags of V8. V8 prints an error for a flag that it does not know, and otherwise ignores that flag.
 
 import { setFlagsFromString } from 'node:v8';
 import { optional } from './optional.ts';
 
 const setOptionalFlag = optional(setFlagsFromString);
+const isNode26OrNewer = Number.parseInt(process.versions.node, 10) >= 26;
+
+/**
+ * Keeps the garbage collectors of all threads off V8's helper threads. Where a proxy has no idle cores, four helpers take
+ * the CPU from a data thread for tens of milliseconds in each full collection. A thread that collects alone does so in
+ * short steps between requests.
+ *
+ * `--single-threaded-gc` only works on the command line, and setting the flags that it implies crashes a running process.
+ * V8's efficiency mode has the same effect on all work but sweeping, and is made to be switched at any time.
+ */
+export function collectWithoutHelpers(isOn: boolean): void {
+  // The efficiency mode would also delay the top-tier compiler, and would still use helpers in the final pause.
+  setOptionalFlag(
+    isNode26OrNewer ? '--efficiency-mode-delay-turbofan-multiply=0' : '--no-efficiency-mode-for-tiering-heuristics',
+  );
+  setOptionalFlag('--no-parallel-pause-for-gc-in-background');
+  setOptionalFlag(isOn ? '--efficiency-mode' : '--no-efficiency-mode');
+  setOptionalFlag(isOn ? '--no-concurrent-sweeping' : '--concurrent-sweeping');
+}
+
+/**
+ * Collects the young generations of all threads when 40 % of their room is in use, instead of V8's 80 %. Each pause is
+ * then a third shorter, and the room that stays untouched takes no memory.
+ */
+export function collectYoungEarly(isOn: boolean): void {
+  setOptionalFlag(`--minor-gc-task-trigger=${isOn ? 40 : 80}`);
+}
 
 /**
  * Between requests, most hidden classes of the request path have no object. By default V8 drops such a class after two
@@ -72,8 +100,6 @@ export function keepHeapsMeasurable(): void {
 
 /** How long V8's memory reducer waits after a busy period. The default is half a minute. */
 const calmMs = 2000;
-/** Versions of Node before 26 warn about the flags for such delays. */
-const knowsDelays = Number.parseInt(process.versions.node, 10) >= 26;
 
 /**
  * `easegress proxy` calls this function before it loads its code, because loading already schedules the memory reducer.
@@ -81,7 +107,8 @@ const knowsDelays = Number.parseInt(process.versions.node, 10) >= 26;
  * thread's collection stops the data threads too.
  */
 export function collectWhenCalm(): void {
-  if (!knowsDelays) return;
+  // Older versions of Node warn about these flags.
+  if (!isNode26OrNewer) return;
   setOptionalFlag(`--gc-memory-reducer-start-delay-ms=${calmMs}`);
   setOptionalFlag(`--memory-reducer-delay-ms=${calmMs}`);
 }

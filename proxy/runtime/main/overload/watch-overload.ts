@@ -1,5 +1,5 @@
-// The main thread's part in overload: it samples the load once a second for shortages.ts, keeps the metrics, and returns
-// freed memory to the system. The data threads decide by themselves what to refuse.
+// The main thread's part in overload: it samples the load once a second for shortages.ts, keeps the metrics, returns
+// freed memory to the system, and fits the garbage collector to the load. The data threads decide by themselves what to refuse.
 
 import { contain } from '#proxy/common/process/contain.ts';
 import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/container-memory.ts';
@@ -7,6 +7,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { threadCell } from '#proxy/common/process/metrics/series.ts';
 import { FreedMemory } from '#proxy/common/process/v8/freed-memory.ts';
+import { ShortPauses } from '#proxy/common/process/v8/short-pauses.ts';
 import { statIndex, turnedAway } from '#proxy/listeners/stats.ts';
 import { overloadNotice, type OverloadReport } from '#proxy/runtime/worker/pressure-watch.ts';
 import { ofListeners } from '../metrics/runtime-metrics.ts';
@@ -24,6 +25,7 @@ export function watchOverload(serving: Serving, { log, metrics }: { log: Log; me
   const shortages = new Shortages(log);
   const readMemory = openContainerMemory();
   const freed = new FreedMemory(readMemory);
+  const pauses = new ShortPauses();
   const count = registerRefusalMetrics(metrics);
   registerLoadMetrics(metrics, runtime, readMemory);
   runtime.threads.listeners.set(overloadNotice, (report: OverloadReport) => {
@@ -38,6 +40,8 @@ export function watchOverload(serving: Serving, { log, metrics }: { log: Log; me
     const busy = Math.max(...totals.busy.map((total, thread) => (total - (before.busy[thread] ?? 0)) / seconds));
     const lost = { descriptors: totals.descriptors - before.descriptors, budget: totals.budget - before.budget };
     before = totals;
+    const requests = totalOf(runtime, statIndex.inFlight) / totals.busy.length;
+    pauses.adapt({ isReady: runtime.notReady() === null, requests, busy });
     const ports = portsOf(runtime);
     const unaccepted = (): number => {
       const queues = readAcceptQueues();
@@ -50,14 +54,18 @@ export function watchOverload(serving: Serving, { log, metrics }: { log: Log; me
 }
 
 function totalsOf({ runtime, series }: Serving) {
-  const refused = [...runtime.memory.stats(statIndex.turnedAway + turnedAway.indexOf('descriptors'))];
   const budgetCells = [threadCell.shedRequests, threadCell.shedOfAddress, threadCell.shedGreedy];
   return {
     at: performance.now(),
     busy: runtime.threads.busySeconds(),
-    descriptors: refused.reduce((sum, [, connections]) => sum + connections, 0),
+    descriptors: totalOf(runtime, statIndex.turnedAway + turnedAway.indexOf('descriptors')),
     budget: budgetCells.reduce<number>((sum, cell) => sum + series.threadTotal(cell), 0),
   };
+}
+
+/** The sum of one of the listeners' statistics, over all listeners and threads. */
+function totalOf({ memory }: Runtime, index: number): number {
+  return [...memory.stats(index)].reduce((sum, [, value]) => sum + value, 0);
 }
 
 function portsOf({ memory }: Runtime): PortLoad[] {
