@@ -49,10 +49,11 @@ const { versions } = await import('./compare/versions.ts');
 const overloadRows = () => import('./overload/overload.ts');
 const patientRows = () => import('./overload/patient-clients.ts');
 const podNetwork = path.join(root, 'hack/cluster/pod-network.sh');
+const peersFlag = flags.peers === undefined ? [] : [`--peers=${flags.peers}`];
 const gatewayApiRows = ['listener-sets', 'attached-routes', 'route-changes', 'failing-pod', 'policy-edit'];
 
 const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Figure[]>>> = {
-  mixed: () => program('mixed/mixed.ts', podNetwork, 'taskset', '-c', '0'),
+  mixed: () => program(['mixed/mixed.ts', ...peersFlag], podNetwork, 'taskset', '-c', '0'),
   ...comparedRows(flags.peers?.split(',')),
   'first-seconds': async (own) => (await import('./compare/first-seconds.ts')).measureFirstSeconds(own),
   overload: async (own) => (await overloadRows()).measureOverload(own, flags.peers?.split(',')),
@@ -137,13 +138,9 @@ for (const regression of results.filter(isRegression)) {
 
 /**
  * Runs a row as a separate program, for rows that pin their process to a core or need a network namespace. `command` is
- * the program's file, or the file and its argument.
+ * the program's file, or the file and its arguments.
  */
-async function program(
-  command: string | [string, string],
-  wrapper = 'env',
-  ...wrapperArgs: string[]
-): Promise<Figure[]> {
+async function program(command: string | string[], wrapper = 'env', ...wrapperArgs: string[]): Promise<Figure[]> {
   const [file = '', ...own] = [command, short ? ['--short'] : []].flat();
   const args = [...wrapperArgs, process.execPath, path.join(import.meta.dirname, file), ...own];
   const child = spawn(wrapper, args, { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -1,31 +1,35 @@
 // The row `mixed`: the varied traffic of a cluster with 300 hosts. One repeated request, as in the other rows, flatters a
 // JIT compiler. bench.ts runs this program in a network namespace, and ../README.md has the method.
 
+import { execFile } from 'node:child_process';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs, promisify } from 'node:util';
 import { reservePort } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import { countsOf, settled } from '../compare/checks.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
 import { isReady } from '../compare/first-seconds.ts';
-import { type Figure, noted, quantile, report, shown } from '../figures.ts';
+import { atMost, type Figure, noted, quantile, report, shown } from '../figures.ts';
 import { type Peer, plainTask } from '../peers/peer.ts';
 import { anonymousMb, preciseCpuMicros, startPinned } from '../processes.ts';
 import { Clients } from './clients.ts';
 import { easegressFor } from './easegress.ts';
 import { envoyFor } from './envoy.ts';
 import { nginxFor } from './nginx.ts';
+import type { Stalls } from './probe.ts';
 import { makeSites } from './sites.ts';
 import { traefikFor } from './traefik.ts';
 import { makeVisits } from './visits.ts';
 
-type Result = Readonly<Record<'cpu' | 'p99' | 'memory' | 'rate', number>>;
+type Result = Readonly<Record<'cpu' | 'p99' | 'memory' | 'rate' | 'stall99' | 'stall999' | 'longestStall', number>>;
 
 if (process.env['EASEGRESS_POD_ADDRESSES'] === undefined) throw new Error('run this with hack/cluster/pod-network.sh');
 
-const isShort = process.argv.includes('--short');
+const { values: flags } = parseArgs({ options: { short: { type: 'boolean' }, peers: { type: 'string' } } });
+const isShort = flags.short === true;
 /**
  * All gateways get the warm-up that ours needs, so that the same requests are measured for each. Ours collects the garbage
  * of its start after a minute of load. The measurement spans several of the later full collections.
@@ -43,15 +47,25 @@ const originCommand = [process.execPath, path.join(import.meta.dirname, 'origin-
 await using _origin = await startPinned(originCommand, '0', upstreamPort, path.join(dir, 'origin-stderr'));
 
 const results = new Map<string, Result>();
-for (const peer of [easegressFor(sites, await reservePort()), envoyFor(sites), traefikFor(sites), nginxFor(sites)])
-  results.set(peer.name, await measure(peer));
+{
+  await using own = await easegressFor(sites, dir, upstreamPort);
+  results.set(own.name, await measure(own));
+}
+const peers = [envoyFor(sites), traefikFor(sites), nginxFor(sites)].filter(
+  ({ name }) => name === 'envoy' || flags.peers?.split(',').includes(name) !== false,
+);
+for (const peer of peers) results.set(peer.name, await measure(peer));
 
 const title = `mixed traffic of ${sites.length} hosts`;
 report(
   headline('CPU', 'cpu', ' µs'),
   headline('p99', 'p99', ' ms'),
+  headline('p99 of the stalls', 'stall99', ' ms'),
   headline('anonymous memory', 'memory', ' MB'),
-  ...['envoy', 'traefik', 'nginx'].map(cpuRatio),
+  compared('p99.9 of the stalls', 'stall999', ' ms'),
+  compared('longest stall', 'longestStall', ' ms'),
+  ...peers.map(({ name }) => cpuRatio(name)),
+  tailRatio(),
   compared('requests', 'rate', '/s'),
 );
 
@@ -64,6 +78,7 @@ async function measure(peer: Peer): Promise<Result> {
   const running = clients.run(visits, size.rate, stop.signal);
   await sleep(1000 * size.warmUpSeconds);
   const [cpuBefore, responsesBefore] = [preciseCpuMicros(gateway.pid), clients.latencies.length];
+  const probing = probe(gateway);
   const memory: number[] = [];
   while (memory.length < size.seconds) {
     await sleep(1000);
@@ -71,13 +86,22 @@ async function measure(peer: Peer): Promise<Result> {
   }
   const latencies = clients.latencies.slice(responsesBefore);
   const cpu = (preciseCpuMicros(gateway.pid) - cpuBefore) / latencies.length;
+  const { p99: stall99, p999: stall999, longest: longestStall, requests: probes } = await probing;
   stop.abort();
   await running;
-  await check(gateway, clients);
-  return { cpu, p99: quantile(latencies, 0.99), memory: Math.max(...memory), rate: latencies.length / size.seconds };
+  await check(gateway, clients, probes);
+  const [p99, rate] = [quantile(latencies, 0.99), latencies.length / size.seconds];
+  return { cpu, p99, memory: Math.max(...memory), rate, stall99, stall999, longestStall };
 }
 
-/** Traefik opens its port before it has read its routes. The probe sends no request, so that it leaves no log line. */
+async function probe({ port }: Contestant): Promise<Stalls> {
+  const program = [process.execPath, path.join(import.meta.dirname, 'probe.ts')];
+  const args = [String(port), sites[0]?.host ?? '', String(size.seconds)];
+  const { stdout } = await promisify(execFile)('chrt', ['--fifo', '20', ...program, ...args]);
+  return JSON.parse(stdout);
+}
+
+/** Traefik opens its port before it has read its routes. This check sends no request, so that it leaves no log line. */
 async function serves({ peer, adminPort }: Contestant, clients: Clients): Promise<boolean> {
   if (peer.metrics === true) return isReady(adminPort);
   const socket = visits[0] && (await clients.connect(visits[0]).catch(() => undefined));
@@ -86,11 +110,11 @@ async function serves({ peer, adminPort }: Contestant, clients: Clients): Promis
   return socket !== undefined;
 }
 
-async function check(gateway: Contestant, { faults, latencies }: Clients): Promise<void> {
+async function check(gateway: Contestant, { faults, latencies }: Clients, probes: number): Promise<void> {
   const { name, metrics } = gateway.peer;
   if (faults.length > 0) throw new Error(`${name} failed ${faults.length} visits:\n${faults.slice(0, 10).join('\n')}`);
   await settled(gateway.logFile);
-  const [{ lines, requests }, sent] = [await countsOf(gateway), latencies.length];
+  const [{ lines, requests }, sent] = [await countsOf(gateway), latencies.length + probes];
   if (lines !== sent) throw new Error(`${name} logged ${lines} lines for ${sent} requests`);
   if (metrics === true && requests !== sent) throw new Error(`${name} counted ${requests} of ${sent} requests`);
 }
@@ -115,4 +139,9 @@ function cpuRatio(name: string): Figure {
   const ratio = valueOf('easegress', 'cpu') / valueOf(name, 'cpu');
   const figure = noted(`${title}: CPU ÷ ${name}`, ratio);
   return isShort || name === 'nginx' ? figure : { ...figure, target: '< 1', passed: ratio < 1 };
+}
+
+function tailRatio(): Figure {
+  const [what, ratio] = [`${title}: p99 ÷ envoy`, valueOf('easegress', 'p99') / valueOf('envoy', 'p99')];
+  return isShort ? noted(what, ratio) : atMost(what, 1.2, ratio);
 }

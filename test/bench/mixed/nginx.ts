@@ -31,6 +31,7 @@ http {
   proxy_set_header X-Request-ID $request_id; proxy_set_header X-Real-IP $remote_addr; proxy_set_header X-Forwarded-For $remote_addr;
   proxy_set_header X-Forwarded-Host $host; proxy_set_header X-Forwarded-Port $server_port; proxy_set_header X-Forwarded-Proto $scheme;
   proxy_set_header X-Forwarded-Scheme $scheme; proxy_set_header X-Scheme $scheme;
+  ${defaultServer(sites, args)}
   ${sites.map((site) => blocksOf(site, args)).join('\n')}
 }
 `,
@@ -38,6 +39,12 @@ http {
       return ['nginx', '-p', dir, '-c', file];
     },
   };
+}
+
+/** nginx would give an unknown host to the first site. */
+function defaultServer([first]: readonly Site[], { port }: PeerArgs): string {
+  return `server { listen 127.0.0.1:${port} ssl http2 default_server; return 404;
+    ssl_certificate ${first?.certificate.certificate}; ssl_certificate_key ${first?.certificate.key}; }`;
 }
 
 function blocksOf({ host, certificate, extra, routes }: Site, { port, upstreamPort }: PeerArgs): string {
