@@ -18,9 +18,9 @@ it.each<[string, Partial<ProxyLoad>[], string[]]>([
     [...bothOn, 'alone false', 'early false'],
   ],
   [
-    'uses the usual settings while many requests are in progress',
+    'only ends early collections while many requests, such as WebSockets, are in progress',
     [{}, { requests: 100 }, {}],
-    [...bothOn, 'early false', 'alone false', ...bothOn],
+    [...bothOn, 'early false', 'early true'],
   ],
 ])('%s', (_, samples, expected) => {
   const settings: string[] = [];

@@ -1,5 +1,5 @@
-// Decides when V8's garbage collector is set to short pauses. The settings suit ordinary load. A proxy that starts, is
-// saturated or has many requests in progress keeps V8's usual settings, for these reasons:
+// Decides when V8's garbage collector is set to short pauses. The two settings suit ordinary load. A proxy that starts
+// has V8's usual settings, and a proxy under heavy load returns to them, for these reasons:
 //
 // - Without helper threads, a saturated thread needs seconds for a full collection, and its heap can double meanwhile.
 // - Early young collections cost a saturated thread about 3 % of its CPU, and more with many requests in progress,
@@ -35,7 +35,7 @@ export class ShortPauses {
   adapt({ isReady, requests, busy }: ProxyLoad): void {
     this.saturatedSeconds = isReady && busy >= maxBusyShare ? this.saturatedSeconds + 1 : 0;
     const isEarly = isReady && requests < maxRequests && this.saturatedSeconds < maxSaturatedSeconds;
-    const isAlone = isEarly && this.saturatedSeconds === 0;
+    const isAlone = isReady && this.saturatedSeconds === 0;
     if (isEarly !== this.isEarly) this.flags.collectYoungEarly(isEarly);
     if (isAlone !== this.isAlone) this.flags.collectWithoutHelpers(isAlone);
     this.isEarly = isEarly;
