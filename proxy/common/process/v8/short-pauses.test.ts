@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { type ProxyLoad, ShortPauses } from './short-pauses.ts';
 
 const ordinary = { isReady: true, requests: 20, busy: 0.4 };
+const saturated = (seconds: number) => Array.from({ length: seconds }, () => ({ busy: 1 }));
 const bothOn = ['early true', 'alone true'];
 
 it.each<[string, Partial<ProxyLoad>[], string[]]>([
@@ -13,9 +14,14 @@ it.each<[string, Partial<ProxyLoad>[], string[]]>([
     [...bothOn, 'alone false', 'alone true'],
   ],
   [
-    'ends early collections in a long saturation',
-    [{}, ...Array.from({ length: 10 }, () => ({ busy: 1 }))],
+    'keeps the usual settings through a gap in a long saturation',
+    [{}, ...saturated(12), {}],
     [...bothOn, 'alone false', 'early false'],
+  ],
+  [
+    'returns to short pauses soon after an hour of saturation',
+    [...saturated(3600), ...Array.from({ length: 20 }, () => ({}))],
+    ['early true', 'early false', ...bothOn],
   ],
   [
     'only ends early collections while many requests, such as WebSockets, are in progress',

@@ -23,6 +23,7 @@ const maxSaturatedSeconds = 10;
 
 export class ShortPauses {
   private readonly flags;
+  /** Falls by one in each calm second, so that a short gap does not end a long saturation. */
   private saturatedSeconds = 0;
   private isAlone = false;
   private isEarly = false;
@@ -33,7 +34,11 @@ export class ShortPauses {
 
   /** Call about once a second, in the main thread. */
   adapt({ isReady, requests, busy }: ProxyLoad): void {
-    this.saturatedSeconds = isReady && busy >= maxBusyShare ? this.saturatedSeconds + 1 : 0;
+    const isSaturated = isReady && busy >= maxBusyShare;
+    this.saturatedSeconds = Math.min(
+      Math.max(0, this.saturatedSeconds + (isSaturated ? 1 : -1)),
+      2 * maxSaturatedSeconds,
+    );
     const isEarly = isReady && requests < maxRequests && this.saturatedSeconds < maxSaturatedSeconds;
     const isAlone = isReady && this.saturatedSeconds === 0;
     if (isEarly !== this.isEarly) this.flags.collectYoungEarly(isEarly);
