@@ -4,7 +4,7 @@
 
 import { YAMLException } from 'js-yaml';
 
-/** Runs `parse` on the text, and again with the missing spaces if the parser reports too little indentation. */
+/** Parses YAML. If the parser reports a line with too little indentation, indents that line and parses again. */
 export function withLooseIndentation<T>(text: string, parse: (text: string) => T): T {
   try {
     return parse(text);

@@ -9,7 +9,7 @@ export interface StuckPlace {
   readonly place: string;
   /** The filters that run this code, each as `pipeline/filter`. */
   readonly filters: readonly string[];
-  /** The names of the units of those pipelines. */
+  /** The unit names of the pipelines that contain the filters in `filters`. */
   readonly units: readonly string[];
 }
 
