@@ -27,6 +27,8 @@ import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
 import { until } from '#test/support/until.ts';
 
 allowLoggedError('cannot read or save the totals', 'keep refusing the token');
+// A restarted API server forbids requests until it has loaded the Roles, which can take seconds on a busy machine.
+allowLoggedError(/not allowed \(403\).*cannot be read; grant/);
 
 const run = new AsyncDisposableStack();
 let server: OwnApiServer;

@@ -16,7 +16,7 @@ const rightsWithout = (denied: string) =>
       verbs: verbs.filter((verb) => verb !== denied),
     }));
 
-it('loses no request, and the status tells of the wait', async () => {
+it('keeps the route closed while the new Pipeline waits, and the status tells of the wait', async () => {
   await using gateway = await Gateway.create({ limited: true });
   const { namespace, fleet, port } = gateway;
   let version = 0;
@@ -34,14 +34,11 @@ it('loses no request, and the status tells of the wait', async () => {
   const answers = new Set<string>();
   const call = async (): Promise<string> => {
     const { status, body } = await ask(port, get('/', 'web', `Authorization: Basic ${btoa('ann:word')}`));
-    answers.add(`${status} ${body}`);
-    return body;
+    const answer = status === 200 ? body : String(status);
+    answers.add(answer);
+    expect((await ask(port, get('/', 'web'))).status).toBeOneOf([401, 503]);
+    return answer;
   };
-  const untilPending = (kind: string, name: string) =>
-    until(`the ${kind} waits`, async () => {
-      await call();
-      return conditionOf(await namespace.get(kind, name), 'Accepted')?.reason === 'InputPending';
-    });
   await namespace.grant(rightsWithout(''));
   await labelSecret();
   await putPipeline('old');
@@ -56,11 +53,15 @@ it('loses no request, and the status tells of the wait', async () => {
     return (await gateway.log('operator')).includes('cannot read a Secret');
   });
   await putPipeline('new');
-  await untilPending('Pipeline', 'new');
+  await until('the new Pipeline waits', async () => {
+    await call();
+    return conditionOf(await namespace.get('Pipeline', 'new'), 'Accepted')?.reason === 'InputPending';
+  });
+  // An edit that replaces a protection does not wait for other objects, so the route has no Pipeline for the time being.
   await routeTo('new');
   await namespace.remove('Pipeline', 'old');
-  await untilPending('HTTPServer', 'web');
+  await until('the route is closed', async () => (await call()) === '503');
   await namespace.grant(rightsWithout(''));
   await until('the new Pipeline serves', async () => (await call()) === 'new');
-  expect([...answers]).toEqual(['200 old', '200 new']);
+  expect([...answers]).toEqual(['old', '503', 'new']);
 });
