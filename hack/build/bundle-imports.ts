@@ -53,9 +53,14 @@ export const usedZod: Plugin = {
 export const bundledGrpc: Plugin = {
   name: 'bundled-grpc',
   setup(bundler) {
-    bundler.onLoad({ filter: /otlp-grpc-exporter-base\/.*\.mjs$/ }, async ({ path }) => ({
-      contents: (await readFile(path, 'utf8')).replaceAll(/(?:__require|await import)(?=\("@grpc)/g, 'require'),
-    }));
+    bundler.onLoad({ filter: /otlp-grpc-exporter-base\/.*\.mjs$/ }, async ({ path }) => {
+      const source = await readFile(path, 'utf8');
+      const contents = source.replaceAll(/(?:\([^()]*__require\(\)\)|await import)(?=\("@grpc)/g, 'require');
+      // Otherwise an update of the exporter would only fail at run time, and only where no node_modules are near.
+      if (/(?<!\brequire\()["']@grpc/.test(contents))
+        throw new Error(`${path} loads grpc-js in a new way; adapt bundledGrpc in hack/build/bundle-imports.ts`);
+      return { contents };
+    });
     // grpc-js only needs it for channelz and ORCA, which the exporter does not use.
     bundler.onResolve({ filter: /^@grpc\/proto-loader$/ }, () => ({ external: true }));
   },
