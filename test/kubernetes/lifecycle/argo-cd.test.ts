@@ -107,7 +107,8 @@ describe('the Application of the manual', { timeout: 600_000 }, () => {
       }
     };
     await Promise.all([syncRoutes([...routes(), ...adminRoute('back-office')]).finally(() => synced.abort()), ask()]);
-    expect([...statuses]).toEqual([401]);
+    // Argo CD prunes the old objects at the same time, so the old Ingress may outlive its Pipeline for a moment.
+    expect([...statuses].filter((status) => status !== 503)).toEqual([401]);
     expect(await shop.kubectl('get', 'ingress', '-oname')).not.toContain('admin');
   });
 
