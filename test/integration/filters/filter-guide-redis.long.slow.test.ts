@@ -21,11 +21,11 @@ it.skipIf(missing !== '')(
     allowLoggedError('once.ts');
     await using redis = await startValkey();
     await using origin = createServer((_, response) => response.end());
-    const port = await reservePort();
+    const port = await reservePort(2);
     await using world = await startWorld({
       proxies: 2,
       threads: 1,
-      operatorFlags: { 'ingress-ports': `${port},${await reservePort()}` },
+      operatorFlags: { 'ingress-ports': `${port},${await reservePort(2)}` },
       manifests: { 'app.yaml': manifest(...service('app', await listen(origin))) },
     });
     symlinkSync(path.join(import.meta.dirname, '../../../node_modules'), path.join(world.manifests, 'node_modules'));
@@ -44,6 +44,7 @@ it.skipIf(missing !== '')(
     await redis.kill();
     for (const [name, text] of Object.entries(recipeFiles('once', `redis://${redis.address}`))) world.put(name, text);
     await world.until('`create` has failed', () => world.logs.some(({ message }) => message === 'unit is rejected'));
+    await world.applied();
     await untilStatus(503);
     await redis.start();
     await untilStatus(200);
