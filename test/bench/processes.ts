@@ -34,10 +34,10 @@ export async function startPinned(
   throw new Error(`nothing listens on ${port} after 3 minutes: ${command.join(' ')}\n${read(errorFile).slice(-2000)}`);
 }
 
-async function endProcess(child: ChildProcess): Promise<void> {
+export async function endProcess(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const closed = new Promise((resolve) => child.once('exit', resolve));
-  child.kill('SIGTERM');
+  child.kill(signal);
   await Promise.race([closed, sleep(8000)]);
   if (child.exitCode === null && child.signalCode === null) child.kill('SIGKILL');
   await closed;

@@ -4,13 +4,14 @@
 import { execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
 import { until } from '#test/support/until.ts';
-import { accepts } from '../processes.ts';
+import { accepts, endProcess } from '../processes.ts';
 import { podPort } from './pod.ts';
 import type { GunicornSettings } from './scenarios.ts';
 
 const installer = path.join(import.meta.dirname, '../../../hack/install/test-servers/django.sh');
 
-export async function startGunicorn(address: string, { workers, backlog }: GunicornSettings): Promise<Disposable> {
+/** Disposal waits until gunicorn has exited, because the next batch of incidents listens on the same address. */
+export async function startGunicorn(address: string, { workers, backlog }: GunicornSettings): Promise<AsyncDisposable> {
   // The network namespace has no way out, so the installer only works if hack/install/bench-peers.sh has run it before.
   const packages = execFileSync('bash', [installer], { encoding: 'utf8' }).trim();
   const flags = [
@@ -25,5 +26,5 @@ export async function startGunicorn(address: string, { workers, backlog }: Gunic
   });
   await until(`gunicorn listens on ${address}`, () => accepts(podPort, address));
   // After SIGTERM, the workers would first finish their slow requests.
-  return { [Symbol.dispose]: () => void child.kill('SIGINT') };
+  return { [Symbol.asyncDispose]: () => endProcess(child, 'SIGINT') };
 }
