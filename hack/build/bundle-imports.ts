@@ -56,7 +56,8 @@ export const bundledGrpc: Plugin = {
     bundler.onLoad({ filter: /otlp-grpc-exporter-base\/.*\.mjs$/ }, async ({ path }) => {
       const source = await readFile(path, 'utf8');
       const contents = source.replaceAll(/(?:\([^()]*__require\(\)\)|await import)(?=\("@grpc)/g, 'require');
-      // Otherwise an update of the exporter would only fail at run time, and only where no node_modules are near.
+      // Without this check, an exporter that loads grpc-js in a third way would pass the build. Its metrics would then
+      // fail at run time, and only in installations without node_modules, such as the image.
       if (/(?<!\brequire\()["']@grpc/.test(contents))
         throw new Error(`${path} loads grpc-js in a new way; adapt bundledGrpc in hack/build/bundle-imports.ts`);
       return { contents };
