@@ -21,10 +21,11 @@ describe('a cluster without our CRDs', () => {
     await using opened = await openSource(kubeconfig);
     const witness = new ObjectWitness();
     const started = opened.source.start(witness.listen);
-    await until('it says so', () => opened.source.blocked?.includes('install the CRD') === true);
-    const reported = opened.lines.filter(({ message }) => message.includes('install the CRD httpservers.easegress'));
-    expect(reported).toHaveLength(1);
-    expect(reported[0]?.level).toBe('error');
+    // Each kind has its own watch, and the API server answers the watches in any order.
+    const reported = () => opened.lines.filter(({ message }) => message.includes('the CRD httpservers.easegress'));
+    await until('the log names the missing CRD of HTTPServers', () => reported().length > 0);
+    expect(opened.source.blocked).toContain('install the CRD');
+    expect(reported().map(({ level }) => level)).toEqual(['error']);
     expect(witness.synced).toBe(0);
     await installCrds(kubeconfig);
     await started;

@@ -85,7 +85,9 @@ async function logIn(page: Page, username: string): Promise<void> {
   await page.fill('#username', username);
   await page.fill('#password', 'change-me');
   await page.click('#kc-login');
-  await page.waitForURL('https://wiki.corp.example/start?page=1');
+  await page.waitForURL('https://wiki.corp.example/start?page=1').catch(async (cause: unknown) => {
+    throw new Error(`the login of ${username} ended at ${page.url()}: ${await page.innerText('body')}`, { cause });
+  });
 }
 
 /** What each host responds to a script on one of its pages. Scripts are never redirected to a new login. */
