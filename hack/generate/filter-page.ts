@@ -25,7 +25,7 @@ function section(schema: FilterSchema, tables: FieldTables): string {
     '',
     `## Fields of ${schema.kind}`,
     '',
-    `Status: ${schema.status}${schema.since === '0.1.0' ? '' : `, since ${schema.since}`}. Safe for untrusted clients: ${schema.untrusted}. Results: ${results}.`,
+    `Status: ${schema.status}. Safe for untrusted clients: ${schema.untrusted}. Results: ${results}.`,
     '',
     ...(events === '' ? [] : [`Events in the metric \`easegress_filter_events_total\`: ${events}.`, '']),
     tables.table(schema.spec, {

@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { metaOf, shapeOf, walkFields } from '#proxy/common/primitives/schema/shape.ts';
+import { walkFields } from '#proxy/common/primitives/schema/shape.ts';
 import { flagOrListFormat } from '#proxy/filters/open-api-validator/schema.ts';
 import {
   openFormat,
@@ -19,10 +19,42 @@ import { filterEntrySchema } from '#operator/resources/pipeline/pipeline.ts';
 export type Structural = { [key: string]: unknown };
 
 /**
- * The CRD of Filter has `mirrorPool.service`, but not `mirrorPool.service.name`. Kinds for MQTT packets, and those that
- * came after 0.3, get one level. See `maxFields` in crd.ts.
+ * The CRD of Filter has `mirrorPool.service`, but not `mirrorPool.service.name`. Kinds for MQTT packets and `flatKinds` get
+ * one level. See `maxFields` in crd.ts.
  */
 const filterLevels = 2;
+const flatKinds = new Set(['ConsumerAuth', 'EnvoyEdge', 'ErrorPages', 'GRPCWeb', 'JSONMerger', 'OpenAPIValidator']);
+
+/** The CRD has no room for these fields, so they are stored as unknown fields. Paths do not mention lists. */
+const unlistedFields: Readonly<Record<string, readonly string[]>> = {
+  ConsumerAuth: ['forwardKey'],
+  EnvoyEdge: ['escapedSlashes', 'mergeSlashes', 'underscores', 'keepPeerHeaders', 'overridable'],
+  ErrorPages: ['pages', 'excludedContentTypes'],
+  ForwardAuth: ['protocol', 'envoy', 'forwardBody', 'contextExtensions', 'removeOnly'],
+  GRPCProxy: ['pools.standby'],
+  JSONMerger: ['parts.into', 'parts.omit'],
+  OIDCAdaptor: [
+    'cookieDomain',
+    'service',
+    'claimHeaders',
+    'forwardTokens',
+    'logUser',
+    'publicPaths',
+    'bearer',
+    'maxSessionDuration',
+  ],
+  OpenAPIValidator: ['serverSchemes', 'passPaths', 'multiSegmentParameters', 'strictTimes'],
+  Proxy: ['pools.standby'],
+  RateLimiter: ['mode'],
+  Rewriter: ['steps.reroute'],
+  Validator: [
+    'claims',
+    'claimHeaders',
+    'logUser',
+    ...['jwt', 'oauth2.jwt'].flatMap((jwt) => [`${jwt}.service`, `${jwt}.issuers`, `${jwt}.scopes`]),
+  ],
+  WebSocketProxy: ['pools.standby'],
+};
 
 /** Filters only accept these fields for compatibility with Easegress, so the CRD spends no room on them. */
 const fieldsWithoutEffect = new Set(['borrowTimeout', 'initConnsPerHost', 'supportCORSRequest']);
@@ -182,8 +214,8 @@ function filterFields(path: string): Record<string, Structural> {
     .map((schema) => {
       const { required: _required, ...all } = structuralSchema(schema.spec, `${path}<${schema.kind}>`);
       return shallow(
-        withoutRules(withoutLateFields(all, schema.spec.shape)),
-        schema.forPackets === true || schema.since > '0.3.0' ? 1 : filterLevels,
+        withoutRules(withoutFields(all, unlistedFields[schema.kind] ?? [])),
+        schema.forPackets === true || flatKinds.has(schema.kind) ? 1 : filterLevels,
         protecting([schema]),
       );
     })
@@ -192,36 +224,12 @@ function filterFields(path: string): Record<string, Structural> {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !fieldsWithoutEffect.has(name)));
 }
 
-/**
- * Leaves out the fields that were added after version 1.20 of the push protocol, when the CRD reached its size limit. They
- * are stored as unknown fields. Fields of 1.21 that restrict access stay in the CRD, because the API server keeps a `null`
- * in an unknown field, and the compiler refuses `null` in such a field.
- */
-function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.ZodType>>): Structural {
-  const late = Object.entries(fields).flatMap(([name, field]) =>
-    metaOf(field).since > (metaOf(field).protects ? 21 : 20) ? [name] : [],
-  );
-  const listed = Object.entries((node['properties'] ?? {}) as Record<string, Structural>).filter(
-    ([name]) => !late.includes(name),
-  );
-  return {
-    ...node,
-    properties: Object.fromEntries(listed.map(([name, one]) => [name, withoutLateNestedFields(one, fields[name])])),
-  };
-}
-
-/** Leaves out the nested fields that were added in version 1.23 of the push protocol or later, to keep the CRD within its size. */
-function withoutLateNestedFields(node: Structural, schema: z.ZodType | undefined): Structural {
-  const shape = schema && shapeOf(schema);
-  if (shape?.type === 'list' && node['items'] !== undefined)
-    return { ...node, items: withoutLateNestedFields(node['items'] as Structural, shape.item) };
-  if (shape?.type !== 'object' || node['properties'] === undefined) return node;
-  const listed = Object.entries(node['properties'] as Record<string, Structural>).flatMap(([name, inner]) => {
-    const field = shape.fields[name];
-    return field !== undefined && metaOf(field).since >= 23
-      ? []
-      : [[name, withoutLateNestedFields(inner, field)] as const];
-  });
+function withoutFields(node: Structural, paths: readonly string[], above = ''): Structural {
+  if (node['items'] !== undefined) return { ...node, items: withoutFields(node['items'] as Structural, paths, above) };
+  if (node['properties'] === undefined) return node;
+  const listed = Object.entries(node['properties'] as Record<string, Structural>)
+    .filter(([name]) => !paths.includes(above + name))
+    .map(([name, field]) => [name, withoutFields(field, paths, `${above}${name}.`)] as const);
   return { ...node, properties: Object.fromEntries(listed) };
 }
 

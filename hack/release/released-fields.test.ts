@@ -5,7 +5,9 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { takenFromFilter, takenFromPool } from '#operator/compile/upstreams/upstreams.ts';
+import { oldestMinor } from '#proxy/common/contract/messages.ts';
 import { fieldsKnownTo } from '#proxy/common/contract/units/older-units.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { walkFields } from '#proxy/common/primitives/schema/shape.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
@@ -35,6 +37,28 @@ function rejectedFields(kind: string, spec: z.ZodType): string[] {
 it('sends released proxies no new field of a filter or pool that no object uses', () => {
   const rejected = [...filterSchemas].flatMap(([kind, one]) => rejectedFields(kind, (one.expandsTo ?? one).spec));
   expect(rejected, 'make it optional without a default, add `since`, or list it in `takenFromPool`').toEqual([]);
+});
+
+/** The paths of fields that released proxies do not know, and that have no `since`. */
+function unmarkedFields(kind: string, content: z.ZodType): string[] {
+  return [...walkFields(content, kind)].flatMap(({ path, name, meta }) => {
+    const known = mappings[path.slice(0, -name.length - 1)]?.split(' ');
+    return known === undefined || known.includes(name) || meta.since > minor ? [] : [path];
+  });
+}
+
+it('marks each new field of a unit with its version', () => {
+  const unmarked = Object.entries(unitKinds).flatMap(([kind, { content }]) => unmarkedFields(kind, content));
+  expect(unmarked, 'add .meta({ since: N }), see the head of units.ts').toEqual([]);
+  const later = z.strictObject({
+    novel: z.int(),
+    marked: z.strictObject({ inner: z.int() }).meta({ since: minor + 1 }),
+  });
+  expect(unmarkedFields('listener', later)).toEqual(['listener.novel']);
+});
+
+it('serves released proxies', () => {
+  expect(oldestMinor).toBeLessThanOrEqual(minor);
 });
 
 it('reduces units to exactly the version of released proxies', () => {

@@ -14,7 +14,6 @@ const schema = defineFilterSchema({
   results: [],
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });
 
 const word = { valueFrom: { secretKeyRef: { name: 'keys', key: 'word' } } };

@@ -10,7 +10,6 @@ const schema = defineFilterSchema({
   results: ['denied'],
   status: 'stable',
   untrusted: 'yes',
-  since: '',
 });
 
 // The type check of `npm run check` judges these lines.

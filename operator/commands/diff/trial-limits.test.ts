@@ -1,11 +1,8 @@
 // A RateLimiter that only logs is no protection, and older proxies must not enforce it.
 
 import { expect, it } from 'vitest';
-import { reducedUnit } from '#operator/fleet/publish/views/known-unit.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
-import { compile } from '#test/support/extensions.ts';
-import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
-import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { diff } from '#test/support/gateway/diff-manifests.ts';
 
 const limit = (mode: string | undefined, limitForPeriod = 5, more: Mapping = {}) => ({
@@ -33,17 +30,4 @@ it.each([
     isWeaker,
     isOther: false,
   });
-});
-
-it.each([
-  { mode: 'log', minor: 25, sent: { mode: 'log', url: { prefix: '/' } } },
-  { mode: 'log', minor: 24, sent: { url: { exact: 'none' } } },
-  { mode: 'enforce', minor: 24, sent: { url: { prefix: '/' } } },
-])('sends the mode $mode to a proxy of protocol 1.$minor as $sent', ({ mode, minor, sent }) => {
-  const { upserts } = compile(objectsFromYaml(manifest(...site(limit(mode)))), { portMode: 'files' });
-  const [filter] = upserts
-    .map((each) => reducedUnit(each, minor).unit)
-    .flatMap((unit) => (unit.kind === 'pipeline' ? unit.content.filters : []));
-  expect(filter?.spec).toMatchObject({ urls: [{ url: sent.url }] });
-  expect(filter?.spec['mode']).toBe(sent.mode);
 });

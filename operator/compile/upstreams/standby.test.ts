@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { reducedUnit } from '#operator/fleet/publish/views/known-unit.ts';
 import { isStandby } from '#proxy/common/contract/units/names.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { compile } from '#test/support/extensions.ts';
@@ -98,11 +97,6 @@ describe('a standby', () => {
     const own = policy(spare, { circuitBreaker: { slidingWindowSize: 9 }, healthCheck: { uri: '/spare' } }, 'own');
     const [{ breaker, health } = {}] = compiled(...objects, own).standbys;
     expect({ size: breaker?.size, mode: breaker?.mode, fails: health?.fails }).toEqual({ size: 9, fails: 1 });
-  });
-
-  it('is hidden from older proxies, which still get the main pool', () => {
-    const older = compiled(web, withSpare).upserts.map((one) => reducedUnit(one, 24).unit.content);
-    expect(JSON.stringify(older)).not.toMatch(/"(?:hasStandby|standby)"/);
   });
 
   it.each<[string, Mapping[], string[]]>([

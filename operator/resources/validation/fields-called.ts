@@ -25,8 +25,8 @@ export function fieldsCalled(root: z.ZodType, name: string): readonly Elsewhere[
     const restricting = new Set<string>();
     for (const field of walkFields(root)) {
       const above = field.path.slice(0, -field.name.length).replace(/\.$/, '');
-      // Release 0.8 ignored the names of later fields. Outside its exemption such a name opens nothing, so it stays ignored.
-      if (field.meta.since > 25 && negation.test(above)) continue;
+      // Stored objects may have these names at the wrong level. Outside `publicPaths` they open nothing, so they only get a warning.
+      if (above.endsWith('publicPaths[]') && (field.name === 'hosts' || field.name === 'paths')) continue;
       const lower = field.name.toLowerCase();
       const others = found.get(lower) ?? [];
       const restricts = field.meta.restricts ?? restricting.has(above.replace(/(?:\[\]|\.\*)+$/, ''));

@@ -30,15 +30,13 @@ export const meshServerNames = { http: 'http.mesh.invalid', tcp: 'tcp.mesh.inval
  */
 export const tunnelAccepted = 1;
 
-const protecting = { since: 14, protects: true };
-
 export const meshFields = {
   /** An `http` listener accepts the mesh's mutual TLS. `permissive` also accepts cleartext. */
-  listener: z.enum(['permissive', 'strict']).optional().meta(protecting),
+  listener: z.enum(['permissive', 'strict']).optional(),
   /** For a path: it matches only callers with one of these SPIFFE IDs. Other requests fall through to later paths. */
-  callers: z.array(z.string()).optional().meta(protecting),
+  callers: z.array(z.string()).optional(),
   /** For an upstream's TLS: it presents the certificate of the process, and trusts only the mesh roots. */
-  upstream: z.literal(true).optional().meta(protecting),
+  upstream: z.literal(true).optional(),
 };
 
 /** `tls` of an upstream whose servers must have one of these IDs. Their scheme must be `https`. */

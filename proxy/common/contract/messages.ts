@@ -26,10 +26,11 @@ import { refreshCall, refreshReply } from './reports/login-refreshes.ts';
 
 /**
  * A minor version adds things that an older peer is not sent or may ignore. A different major version is refused.
- * docs/internals/push-protocol.md lists what each version added. A version that is on main is never extended, because proxies
- * that use it may be running.
+ * docs/internals/push-protocol.md lists what each version added. A released version is never extended.
  */
-export const protocolVersion = { major: 1, minor: 27 } as const;
+export const protocolVersion = { major: 1, minor: 28 } as const;
+/** The minor version of the last release. The operator serves proxies from this version on, including newer ones. */
+export const oldestMinor = 27;
 /** The first minor version that supports `tickets`. */
 export const ticketsSince = 1;
 /** The same for units over `maxUnitBytes`. */

@@ -17,5 +17,4 @@ export const bandwidthLimiterSchema = defineFilterSchema({
   access: { bytesPerSecond: upperLimit, after: noDirection },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });

@@ -34,5 +34,4 @@ export const bodyReplacerSchema = defineFilterSchema({
   access: harmless('replacements', 'once', 'contentTypes', 'compression'),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });

@@ -16,7 +16,6 @@ export const cacheSchema = defineFilterSchema({
   guesses: { proxycache: '', memorycache: '' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   events: cacheEvents,
   check: ({ memoryCache }) => cacheWarnings(memoryCache).map(([path, message]) => [path, message, 'SuspiciousValue']),
 });

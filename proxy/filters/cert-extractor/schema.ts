@@ -38,5 +38,4 @@ export const certExtractorSchema = defineFilterSchema({
   access: { ...each(noDirection, 'certIndex', 'target', 'field'), headerKey: weakerIfUnset },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });

@@ -26,7 +26,6 @@ export const connectControlSchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   forPackets: true,
   events: ['banned'],
   check: ({ bannedTopics }) =>

@@ -11,7 +11,6 @@ const keyPlace = z
     header: headerName('A header. In `Authorization`, the key may follow `Bearer`.').optional(),
     scheme: requiredText('With `header`: a further word that the key may follow, such as `Token`.', 64)
       .refine((word) => /^[\w-]+$/.test(word), { error: 'one word, such as `Token`' })
-      .meta({ since: 21 })
       .optional(),
     query: requiredText('A query parameter.', 256).optional().meta(plainName),
     cookie: requiredText('A cookie.', 256).optional().meta(plainName),
@@ -29,7 +28,7 @@ const spec = z.strictObject({
     { header: 'X-Api-Key' },
     { header: 'Authorization' },
   ]),
-  forwardKey: flag('Leaves the key in the request, for a server that checks it too.').meta({ since: 21 }).optional(),
+  forwardKey: flag('Leaves the key in the request, for a server that checks it too.').optional(),
   identityClaim,
   consumerHeader: headerName("The header in which the server gets the consumer's name.").default('X-Consumer'),
   allowPreflights: flag('Passes CORS preflights without a key, for servers that answer them themselves.').default(
@@ -66,5 +65,4 @@ export const consumerAuthSchema = defineFilterSchema({
   guesses: { keyauth: '', consumer: '', consumers: '', quota: '' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.4.0',
 });

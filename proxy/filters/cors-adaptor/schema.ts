@@ -77,7 +77,6 @@ export const corsAdaptorSchema = defineFilterSchema({
   }),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   check: (cors) => [...mistakesOf(cors)].map(([path, message]) => [path, message, 'SuspiciousValue']),
 });
 

@@ -55,7 +55,6 @@ export const customSchema = defineFilterSchema({
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
-  since: '0.1.0',
   check: ({ module }) =>
     /\.(?:m?[jt]s|js\.gz)$/.test(moduleName(module))
       ? []

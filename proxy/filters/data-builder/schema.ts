@@ -26,7 +26,6 @@ export const dataBuilderSchema = defineFilterSchema({
   access: each(noDirection, 'dataKey', 'template', 'leftDelim', 'rightDelim'),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   namespacesRead,
   paramsRead,
   check: checkRequiredTemplate,

@@ -7,29 +7,23 @@ import { flag } from '#proxy/common/primitives/schema/fields.ts';
 import { headerEditAccess } from '#proxy/toolkit/fields/header-access.ts';
 import { headerEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
 
-const since23 = { since: 23 };
-
 const spec = z.strictObject({
   escapedSlashes: z
     .enum(['redirect', 'unescape', 'keep', 'reject'])
     .meta({
       description: 'What happens to a path with `%2F` or `%5C`. `redirect` responds with 307, and `reject` with 400.',
     })
-    .default('redirect')
-    .meta(since23),
-  mergeSlashes: flag('Replaces consecutive slashes by one.').default(true).meta(since23),
+    .default('redirect'),
+  mergeSlashes: flag('Replaces consecutive slashes by one.').default(true),
   underscores: z
     .enum(['reject', 'drop', 'allow'])
     .meta({ description: 'What happens to a header with `_` in its name. `reject` responds with 400.' })
-    .default('reject')
-    .meta(since23),
+    .default('reject'),
   header: headerEditSchema.optional().meta({ protects: true }),
   keepPeerHeaders: flag(
     'Keeps `X-Forwarded-Client-Cert` and `X-Envoy-*` from `trustedPeers`, which must remove the values of clients.',
-  )
-    .optional()
-    .meta({ since: 24 }),
-  overridable: flag('A later EnvoyEdge of the route replaces this filter.').default(false).meta(since23),
+  ).optional(),
+  overridable: flag('A later EnvoyEdge of the route replaces this filter.').default(false),
 });
 
 export const envoyEdgeSchema = defineFilterSchema({
@@ -48,5 +42,4 @@ export const envoyEdgeSchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.6.0',
 });

@@ -60,16 +60,16 @@ export const errorPagesSchema = defineFilterSchema({
   kind: 'ErrorPages',
   description: 'Replaces the body of error responses with a page, and keeps their status.',
   spec: z.strictObject({
-    pages: list(pageSchema, 64, 'The first page that matches is used, unless `Accept` prefers the type of a later one.')
-      .min(1)
-      .meta({ since: 21 }),
+    pages: list(
+      pageSchema,
+      64,
+      'The first page that matches is used, unless `Accept` prefers the type of a later one.',
+    ).min(1),
     excludedContentTypes: list(
       contentTypePattern,
       256,
       'Error responses of these types keep their body, such as `application/json` or `*+json`.',
-    )
-      .meta({ since: 21 })
-      .default([]),
+    ).default([]),
   }),
   results: [],
   role: 'adaptor',
@@ -78,7 +78,6 @@ export const errorPagesSchema = defineFilterSchema({
   access: harmless('pages', 'excludedContentTypes'),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.5.0',
   events: ['page', 'service_failed'],
   pools: ({ pages }) =>
     pages.flatMap(({ service }, index): PoolUse[] => {

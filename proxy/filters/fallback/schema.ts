@@ -30,5 +30,4 @@ export const fallbackSchema = defineFilterSchema({
   withoutValue: (spec) => ({ spec: { ...spec, mockBody: '' }, effect: 'the response has no body' }),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });

@@ -63,7 +63,6 @@ export const fileServerSchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   folderField: 'root',
   // The code of Easegress reads `extension`, although its manual says `pattern`.
   fromEasegress(fields) {

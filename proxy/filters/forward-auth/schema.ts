@@ -26,7 +26,6 @@ const poolDefaults = poolSchema.parse({});
 
 const protects = { protects: true };
 /** An older proxy rejects the filter, instead of asking the server without these fields. */
-const protectsSince22 = { protects: true, since: 22 };
 
 export const maxForwardedBody = 16 * 1024 * 1024;
 
@@ -55,21 +54,19 @@ const spec = z.strictObject({
     .enum(['http', 'grpc'])
     .meta({ description: "`grpc` is Envoy's external authorization protocol, version 3. Default: `http`." })
     .optional()
-    .meta(protectsSince22),
+    .meta({ protects: true }),
   // An older proxy ignores this field, so that routes with `ExternalAuth` keep working during an upgrade.
   envoy: flag(
     'The server was written for Envoy, so paths and headers are cleaned as by EnvoyEdge. `grpc` implies this.',
-  )
-    .optional()
-    .meta({ since: 23 }),
+  ).optional(),
   forwardBody: z
     .strictObject({ maxSize: integer('Maximum size in bytes. A larger body gets 413.', 1, maxForwardedBody) })
     .meta({ description: 'Also sends the body of the request to the server.' })
     .optional()
-    .meta(protectsSince22),
+    .meta({ protects: true }),
   contextExtensions: map(text('A text.', maxTextLength), 64, 'With `grpc`: constant values for the server, by name.')
     .optional()
-    .meta(protectsSince22),
+    .meta({ protects: true }),
   method: requiredText('Method of that request, or `$request_method`.', 32)
     .refine((method) => /^([A-Z]+|\$request_method)$/.test(method), { error: 'a method, such as `GET`' })
     .default('GET'),
@@ -86,9 +83,9 @@ const spec = z.strictObject({
     .optional()
     .meta(protects),
   // An older proxy ignores this field and copies the headers, which also keeps a client from forging them.
-  removeOnly: flag("With `copyAllHeaders`: removes the client's own copies of those other headers, but sets none.")
-    .optional()
-    .meta({ since: 22 }),
+  removeOnly: flag(
+    "With `copyAllHeaders`: removes the client's own copies of those other headers, but sets none.",
+  ).optional(),
   requireOk: flag('Only the status 200 admits a request. Other 2xx responses are failures.').optional().meta(protects),
   variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.')
     .default({})
@@ -145,7 +142,6 @@ export const forwardAuthSchema = defineFilterSchema({
   identifies: true,
   authentication: ({ copyHeaders }) => ({ userHeaders: copyHeaders }),
   untrusted: 'yes',
-  since: '0.1.0',
   events: ['denied', 'failed', 'cached'],
   spec,
   pools({ url, service, timeout, protocol }) {

@@ -41,15 +41,14 @@ const revision = z.strictObject({
   percent: integer('Its share of the requests without a tag.', 0, 100),
   tags: list(text('A tag.', 63), 64, 'Tags that select it.').default([]),
   concurrency: integer('Requests that an instance has at a time; 0 = no limit.', 0, 1_000_000_000).default(0),
-  lost: flag('The revision does not exist, so its requests get 503.').optional().meta({ since: 21 }),
+  lost: flag('The revision does not exist, so its requests get 503.').optional(),
   pool: poolSchema,
   knative: z
     .strictObject({
       host: z.string().meta({ description: 'The host by which Knative knows it.' }),
       splits: list(split, 100, 'Replace `pool` if this gateway is the ingress of Knative.'),
     })
-    .optional()
-    .meta({ since: 16 }),
+    .optional(),
 });
 
 const expanded = named.extend({
@@ -58,7 +57,7 @@ const expanded = named.extend({
   revisions: list(revision, 128, 'Revisions that have a share or a tag. Without any, requests wait.').default([]),
   methods: methodList('Other methods get 405, except for a DELETE that cancels a call. Empty allows all.').default([]),
   timeout: durationField('Time limit of a call, with all its attempts.').default('30s'),
-  streamIdleTimeout: durationField('Replaces `timeout` once the response has started.').optional().meta({ since: 19 }),
+  streamIdleTimeout: durationField('Replaces `timeout` once the response has started.').optional(),
   coldStart: coldStartSchema.prefault({}),
   retry: functionRetrySchema.prefault({}),
   async: asyncSchema.prefault({}),
@@ -86,7 +85,6 @@ const common = {
   access,
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 } as const;
 
 export const expandedFunctionSchema = defineFilterSchema({

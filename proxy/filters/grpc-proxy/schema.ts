@@ -161,7 +161,6 @@ export const grpcProxySchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   pools: ({ pools, connectTimeout }) => {
     let candidates = 0;
     return pools.flatMap((pool, index): PoolUse[] => {

@@ -12,5 +12,4 @@ export const grpcWebSchema = defineFilterSchema({
   access: {},
   status: 'stable',
   untrusted: 'yes',
-  since: '0.4.0',
 });

@@ -45,7 +45,6 @@ export const headerLookupSchema = defineFilterSchema({
   identifies: true,
   authentication: ({ headerSetters }) => ({ userHeaders: headerSetters.map(({ headerKey }) => headerKey) }),
   untrusted: 'yes',
-  since: '0.1.0',
   check: ({ data = '', etcdPrefix = '' }) => {
     if (data !== '' && etcdPrefix !== '') {
       return [['data', '`data` and `etcdPrefix` exclude each other; keep the one that has the entries']];

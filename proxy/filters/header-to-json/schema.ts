@@ -29,5 +29,4 @@ export const headerToJsonSchema = defineFilterSchema({
   access: harmless('headerMap'),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });

@@ -22,7 +22,7 @@ const part = z.strictObject({
     'For a loop: `LIST.FIELD` puts each response into that field of its item in a list of the answer.',
     256,
   )
-    .meta({ since: 24, protects: true })
+    .meta({ protects: true })
     .optional()
     .meta(dottedName),
   optional: flag('If it fails, the answer is partial instead of an error.').default(false),
@@ -39,7 +39,7 @@ const part = z.strictObject({
     256,
     'The fields to remove, after `pick`.',
   )
-    .meta({ ...narrows, since: 24, guesses: ['deny', 'drop', 'exclude', 'hide', 'remove', 'without'] })
+    .meta({ ...narrows, guesses: ['deny', 'drop', 'exclude', 'hide', 'remove', 'without'] })
     .optional(),
   rename: map(requiredText('Its new name.', 256), 256, 'Fields to rename, after `pick` and `omit`.')
     .meta({ secret: false })
@@ -76,7 +76,6 @@ export const jsonMergerSchema = defineFilterSchema({
   guesses: { merge: 'parts', aggregate: 'parts', aggregator: 'parts' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.4.0',
 });
 
 function* mistakesOf({ key, into, omit = [] }: PartSpec, index: number): Generator<[field: string, message: string]> {

@@ -46,7 +46,6 @@ export const kafkaMqttSchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   forPackets: true,
   events: ['sent', 'lost', 'full', 'invalid'],
   check: ({ tls, topic }) => checkKafka(tls, topic?.default),

@@ -39,7 +39,6 @@ export const kafkaSchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   events: ['sent', 'lost', 'full'],
   check({ topic, tls }) {
     const { default: fixed = '', dynamic } = topic;

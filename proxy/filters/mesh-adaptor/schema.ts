@@ -29,7 +29,6 @@ export const meshAdaptorSchema = defineFilterSchema({
   access: { serviceCanaries: { ...harmless('filter'), header: headerEditAccess } },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   check: ({ serviceCanaries }) =>
     serviceCanaries.flatMap(({ filter }, index) =>
       checkMatcher(filter).map(([at, message]): [string, string] => [`serviceCanaries[${index}].${at}`, message]),

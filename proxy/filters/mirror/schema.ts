@@ -35,7 +35,6 @@ export const mirrorSchema = defineFilterSchema({
   guesses: { requestmirror: '' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   events: ['mirrored', 'mirror_failed', 'mirror_dropped'],
   pools: ({ pools }) => pools.map((pool) => ({ path: 'pools[0]', role: 'mirror', pool, verifies: true })),
   withoutValue: ({ pools }) => ({

@@ -63,7 +63,6 @@ export const mockSchema = defineFilterSchema({
   guesses: { directresponse: '', requesttermination: '' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });
 
 export type MockSpec = z.infer<typeof spec>;

@@ -40,7 +40,6 @@ export const mqttClientAuthSchema = defineFilterSchema({
   access: { salt: noDirection, auth: credentials },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   forPackets: true,
   identifies: true,
   events: ['admitted', 'refused'],

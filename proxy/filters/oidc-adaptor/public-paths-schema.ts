@@ -33,8 +33,6 @@ const exactHost = requiredText('Host.', 253).refine(
   },
 );
 
-const protectsSince26 = { since: 26, protects: true };
-
 // An older operator ignores `hosts`, and would open a `path` beside it on every host. It refuses an entry without `path`.
 const entry = z
   .strictObject({
@@ -42,8 +40,8 @@ const entry = z
     hosts: list(exactHost, maxPublicPaths, 'The only hosts on which `paths` are public.')
       .min(1)
       .optional()
-      .meta(protectsSince26),
-    paths: list(onePath, maxPublicPaths, 'Public paths of `hosts`.').min(1).optional().meta(protectsSince26),
+      .meta({ protects: true }),
+    paths: list(onePath, maxPublicPaths, 'Public paths of `hosts`.').min(1).optional().meta({ protects: true }),
   })
   .refine(
     ({ hosts, paths, ...own }) =>
@@ -56,9 +54,11 @@ const entry = z
     },
   );
 
-export const publicPathsField = list(entry, maxPublicPaths, 'Paths that need no login, as browsers send them.')
-  .optional()
-  .meta({ since: 25 });
+export const publicPathsField = list(
+  entry,
+  maxPublicPaths,
+  'Paths that need no login, as browsers send them.',
+).optional();
 
 type Entries = z.infer<typeof publicPathsField>;
 

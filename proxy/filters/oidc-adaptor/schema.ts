@@ -39,7 +39,6 @@ const tokenHeaders = ['X-User-Info', 'X-ID-Token', 'X-Access-Token'];
 export const ownHeaders: readonly string[] = [...tokenHeaders, 'X-Origin-Request-URL'];
 
 /** An older proxy rejects the filter, instead of serving it without such a field. */
-const protectsSince25 = { since: 25, protects: true };
 
 const spec = z.strictObject({
   cookieName: requiredText('Prefix for the names of the session cookies.', 64)
@@ -56,7 +55,7 @@ const spec = z.strictObject({
       },
     )
     .optional()
-    .meta(protectsSince25),
+    .meta({ protects: true }),
   clientId: sourced(requiredText('Client ID of the gateway at the provider.'), { secrets: true }),
   clientSecret: sourced(
     requiredText('Client secret. Sessions are encrypted with a key derived from it.').meta({
@@ -95,7 +94,7 @@ const spec = z.strictObject({
   claimHeaders: claimHeadersField,
   forwardTokens: flag('With `false`, servers get neither the tokens nor `X-User-Info`. Default: `true`.')
     .optional()
-    .meta(protectsSince25),
+    .meta({ protects: true }),
   logUser: logUserField,
   publicPaths: publicPathsField,
   bearer: requiredText(
@@ -103,10 +102,10 @@ const spec = z.strictObject({
     253,
   )
     .optional()
-    .meta({ since: 26, protects: true }),
+    .meta({ protects: true }),
   maxSessionDuration: durationField('Ends a session at the latest this long after the login. 0s means no limit.')
     .optional()
-    .meta({ ...protectsSince25, restricts: true }),
+    .meta({ protects: true, restricts: true }),
   sessionDuration: durationField(
     'Keeps a session for exactly this long, even if the provider refuses to refresh it. With 0s, a session lasts as long as its tokens are valid or can be refreshed, up to 7 days.',
   )
@@ -159,7 +158,6 @@ export const oidcAdaptorSchema = defineFilterSchema({
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
-  since: '0.1.0',
   events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long', 'logged_in', 'login_failed', 'logged_out'],
   pools: ({ service, discovery }) => providerPools('service', service, discovery),
   removedHeaders: userHeadersOf,

@@ -32,6 +32,5 @@ export const opaFilterSchema = defineFilterSchema({
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
-  since: '0.1.0',
   regoField: 'policy',
 });

@@ -43,7 +43,6 @@ const spec = z.strictObject({
     64,
     'With `verifiedSchemes`: the schemes that the server checks, with their scopes. The gateway passes anyone to their operations.',
   )
-    .meta({ since: 21 })
     .optional()
     .meta({
       dependency: ({ verifiedSchemes }: Mapping) =>
@@ -51,19 +50,13 @@ const spec = z.strictObject({
           ? 'has no effect, because `security` is ignored without `verifiedSchemes`; set that field too'
           : null,
     }),
-  passPaths: list(passPath, 256, 'Paths that pass unchecked if the document lacks them.')
-    .meta({ since: 21 })
-    .optional(),
+  passPaths: list(passPath, 256, 'Paths that pass unchecked if the document lacks them.').optional(),
   multiSegmentParameters: list(
     requiredText('The name of a path parameter.', 256),
     64,
     'Path parameters that can hold slashes.',
-  )
-    .meta({ since: 21 })
-    .optional(),
-  strictTimes: flag('Requires RFC 3339 for `time`, `date-time` and `duration`, so times need a zone.')
-    .meta({ since: 21 })
-    .optional(),
+  ).optional(),
+  strictTimes: flag('Requires RFC 3339 for `time`, `date-time` and `duration`, so times need a zone.').optional(),
   skipFormats: z
     .union([z.boolean(), list(requiredText('A format, such as `email`.', 64), 64, 'Formats.')], {
       error: '`true`, or a list of formats such as `[email]`',
@@ -96,5 +89,4 @@ export const openApiValidatorSchema = defineFilterSchema({
   guesses: { openapi: 'document', swagger: 'document' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.4.0',
 });

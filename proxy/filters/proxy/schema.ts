@@ -85,7 +85,6 @@ export const proxySchema = defineFilterSchema({
   status: 'stable',
   untrusted: 'yes',
   servesBackendPools: true,
-  since: '0.1.0',
   events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped', ...cacheEvents],
   counts: (filter) =>
     [filter, filter['pools']].flat().some(compresses) ||

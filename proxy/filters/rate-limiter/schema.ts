@@ -69,7 +69,6 @@ const spec = z.strictObject({
     .enum(['enforce', 'log'])
     .meta({
       description: '`log` passes every request at once, and reports those that it would refuse. Default: `enforce`.',
-      since: 25,
     })
     .optional(),
   policies: list(policySchema, 1000, 'Rate limits by name.').default([]).meta({ dependency: unusedPolicy }),
@@ -103,12 +102,6 @@ const spec = z.strictObject({
     .optional(),
 });
 
-/** A spec that matches no request, because every path begins with a slash. */
-const limitsNothing = spec.parse({
-  policies: [{ name: 'none' }],
-  urls: [{ url: { exact: 'none' }, policyRef: 'none' }],
-});
-
 export const rateLimiterSchema = defineFilterSchema({
   kind: 'RateLimiter',
   description: 'Limits the request rate and rejects further requests with 429.',
@@ -119,13 +112,11 @@ export const rateLimiterSchema = defineFilterSchema({
   placement: ({ policies }) => ({ readsClaims: policies.some(({ limitBy }) => limitBy?.claim !== undefined) }),
   refusals: (limiter) => (limiter.mode === 'log' ? [] : [limiter]),
   // Proxies that do not know `mode` would enforce the limits.
-  forOlderProxy: (limiter, minor) => (limiter.mode === 'log' && minor < 25 ? limitsNothing : limiter),
   selectors: ({ urls }) => urls,
   guesses: { requestratelimiter: '', ratelimit: '', throttle: '' },
   access: rateLimiterAccess,
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   check: (limiter) => {
     const found: [string, string][] = [];
     const names = new Set<string>();

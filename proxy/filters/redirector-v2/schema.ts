@@ -57,7 +57,6 @@ export const redirectorV2Schema = defineFilterSchema({
   guesses: { requestredirect: '' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   check: ({ hostname = '', port }) =>
     port !== undefined && /:\d+$/.test(hostname)
       ? [['port', `\`hostname\` is ${JSON.stringify(hostname)} and already contains a port; remove one of them`]]

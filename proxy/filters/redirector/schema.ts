@@ -29,7 +29,6 @@ export const redirectorSchema = defineFilterSchema({
   access: harmless('matchPart', 'replacement', 'statusCode', 'match'),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   check: ({ match, replacement }) => checkGroups('replacement', match, replacement),
 });
 

@@ -14,7 +14,6 @@ export const remoteFilterSchema = defineFilterSchema({
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
-  since: '0.1.0',
   unlikeEasegress: ({ url, insecureSkipVerify }) =>
     insecureSkipVerify || !url.startsWith('https:')
       ? []

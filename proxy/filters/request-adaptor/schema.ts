@@ -153,7 +153,6 @@ export const requestAdaptorSchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   namespacesRead,
   paramsRead,
   checkValue: (_, field, base64) => (field.startsWith('header.') ? checkOneLine(base64) : []),

@@ -36,7 +36,6 @@ export const requestBuilderSchema = defineFilterSchema({
   access: { ...harmless('protocol'), ...each(noDirection, 'sourceNamespace', 'template', 'leftDelim', 'rightDelim') },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   namespacesRead,
   paramsRead,
   check: (spec) => checkSource(spec, output, unescapedUrlValue),

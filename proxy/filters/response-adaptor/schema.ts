@@ -54,7 +54,6 @@ export const responseAdaptorSchema = defineFilterSchema({
   guesses: { responsetransformer: '', responseheadermodifier: 'finalHeader', addresponseheader: 'finalHeader' },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   namespacesRead,
   paramsRead,
   check: (spec) => [...checkCoding(spec), ...checkTemplate(spec, responseChangesSchema)],

@@ -27,7 +27,6 @@ export const responseBuilderSchema = defineFilterSchema({
   access: { ...harmless('protocol'), ...each(noDirection, 'sourceNamespace', 'template', 'leftDelim', 'rightDelim') },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   namespacesRead,
   paramsRead,
   check: (spec) => checkSource(spec, output),

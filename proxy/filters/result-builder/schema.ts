@@ -26,7 +26,6 @@ export const resultBuilderSchema = defineFilterSchema({
   access: each(noDirection, 'template', 'leftDelim', 'rightDelim'),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   namespacesRead,
   paramsRead,
   check: (spec) => checkRequiredTemplate(spec, (tree) => unknownResult(tree, ['unknown', ...builtResults])),

@@ -159,9 +159,9 @@ const step = z
       'Tests the conditions when the response is known. Only for changes of response headers.',
     ).optional(),
     // An older proxy ignores this field and goes on with the next step, so those steps can hold a substitute.
-    reroute: flag('After the actions, hands the request to the route of its current path, with result `rerouted`.')
-      .optional()
-      .meta({ since: 23 }),
+    reroute: flag(
+      'After the actions, hands the request to the route of its current path, with result `rerouted`.',
+    ).optional(),
   })
   .refine(
     (fields) =>
@@ -201,7 +201,6 @@ export const rewriterSchema = defineFilterSchema({
   access: { steps: stepsDirection },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
 });
 
 /** The request headers that are set or removed on every way through the steps that ends with the result `wanted`. */

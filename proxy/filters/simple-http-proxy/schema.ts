@@ -43,7 +43,6 @@ export const simpleHttpProxySchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   retryField: 'retryPolicy',
   events: ['refused', ...compressionEvents],
 });

@@ -52,7 +52,6 @@ export const topicMapperSchema = defineFilterSchema({
   access: harmless('matchIndex', 'route', 'policies', 'setKV'),
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   forPackets: true,
   events: ['unmapped'],
   check: (fields) => [...checkPolicies(fields), ...checkKeys(fields.setKV)],

@@ -73,7 +73,7 @@ export const jwtSchema = z.strictObject({
   )
     .min(1)
     .optional()
-    .meta({ since: 25, protects: true }),
+    .meta({ protects: true }),
   audiences: list(audience, 64, 'Accepted audiences (claim `aud`). Empty accepts any.').default([]),
   claims: claimsField('Conditions on other claims, by name.').default({}),
   scopes: list(
@@ -82,7 +82,7 @@ export const jwtSchema = z.strictObject({
     'Scopes that a token must all have, each in the claim `scope` or `scp`.',
   )
     .optional()
-    .meta({ since: 23, protects: true }),
+    .meta({ protects: true }),
   clockTolerance: durationField("Maximum difference between the issuer's clock and ours.")
     .default('0s')
     .meta({ restricts: false }),

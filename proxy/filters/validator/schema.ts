@@ -45,8 +45,8 @@ const spec = z.strictObject({
     'Conditions on the claims that an earlier filter has verified, by name. It excludes the other checks.',
   )
     .optional()
-    .meta({ since: 25, protects: true, restricts: true }),
-  resourceMetadata: resourceMetadataSchema.optional().meta({ since: 20 }),
+    .meta({ protects: true, restricts: true }),
+  resourceMetadata: resourceMetadataSchema.optional(),
   claimHeaders: claimHeadersField,
   logUser: logUserField,
 });
@@ -80,7 +80,6 @@ export const validatorSchema = defineFilterSchema({
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
-  since: '0.1.0',
   pools: (fields) =>
     issuersIn(fields).flatMap(({ path, spec: one }) => providerPools(`${path}.service`, one.service, one.jwksUrl)),
   removedHeaders: ({ claimHeaders = {} }) => Object.keys(claimHeaders),

@@ -19,7 +19,6 @@ const exclusion = z
       .enum(Object.keys(ruleFamilies) as [RuleFamily, ...RuleFamily[]])
       .meta({
         description: 'Instead of `rule`: all rules or a family. It needs `path`, and a field in `variable`.',
-        since: 21,
         protects: true,
       })
       .optional(),
@@ -95,7 +94,6 @@ export const expandedWafSchema = defineFilterSchema({
   guesses: { firewall: '', modsecurity: '', coraza: '', geoip: 'geoIPBlocker' },
   status: 'beta',
   untrusted: 'yes',
-  since: '0.4.0',
 });
 
 export const wafSchema = defineFilterSchema({

@@ -129,7 +129,6 @@ export const wasmHostSchema = defineFilterSchema({
   status: 'stable',
   identifies: true,
   untrusted: 'yes',
-  since: '0.1.0',
   hasBinaryValues: true,
   checkedOnLoad: () => 'that a WebAssembly module starts',
   events: ['runs', 'errors', 'timeouts', 'unavailable', 'instances', 'logs_dropped'],

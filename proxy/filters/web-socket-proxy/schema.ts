@@ -112,7 +112,6 @@ export const webSocketProxySchema = defineFilterSchema({
   },
   status: 'stable',
   untrusted: 'yes',
-  since: '0.1.0',
   events: ['oversized'],
   pools: ({ pools }) => {
     let candidates = 0;

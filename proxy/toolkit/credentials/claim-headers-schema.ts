@@ -14,13 +14,12 @@ export const claimHeadersField = byHeaderName(
   "Request headers to set from verified claims, such as `X-User-Email: email`. The client's own headers of these names are always removed.",
 )
   .optional()
-  .meta({ since: 23, protects: true });
+  .meta({ protects: true });
 
 export const logUserField = requiredText(
   'Verified claim to write to the access log as the user, such as `email`. A password login logs its user name instead.',
 )
   .optional()
-  .meta({ since: 25 })
   .meta(dottedName);
 
 export function checkClaimHeaders(headers: Readonly<Record<string, string>> = {}): [path: string, message: string][] {

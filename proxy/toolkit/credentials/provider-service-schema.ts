@@ -6,7 +6,7 @@ import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { poolSchema, serviceRefSchema } from '../pools/pool-schema.ts';
 
 export function providerServiceField(description: string) {
-  return serviceRefSchema.meta({ description }).optional().meta({ since: 25 });
+  return serviceRefSchema.meta({ description }).optional();
 }
 
 /** `path` is the place of `service` in the spec, and `url` the provider's public URL. */

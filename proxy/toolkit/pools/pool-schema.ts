@@ -246,7 +246,6 @@ export function standbyField<Server extends z.ZodType>(server: Server) {
     })
     .meta({
       description: 'Takes the requests that reach no server of this pool.',
-      since: 25,
       ...ignoredWeights('standby', 'servers'),
     })
     .optional();

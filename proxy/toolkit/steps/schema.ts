@@ -71,6 +71,5 @@ export const stepSchema = defineFilterSchema({
   role: 'forwarder',
   status: 'stable',
   untrusted: 'yes',
-  since: '0.6.0',
   checkValue: (_spec, _field, base64) => checkOneLine(base64),
 });

@@ -5,8 +5,6 @@ import { allRights, type Rights } from '#operator/admin/console/access/viewer.ts
 import type { ObjectDetail } from '#operator/admin/console/api.ts';
 import { Views } from '#operator/admin/console/views/views.ts';
 import { explainCommand } from '#operator/commands/explain/explain.ts';
-import { contentFor } from '#proxy/common/contract/units/older-units.ts';
-import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { explain } from '#proxy/runtime/explain/explain.ts';
 import { attaching } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
@@ -104,11 +102,6 @@ it('names the namespace and path template in spans, and counts no call of a loop
   const calls = sink.spans.filter(({ parentSpanId }) => named.some(({ spanId }) => spanId === parentSpanId));
   expect(calls.length).toBeGreaterThanOrEqual(named.length);
   expect(sink.spans.filter(({ attributes }) => 'http.request.resend_count' in attributes)).toEqual([]);
-});
-
-it('sends steps to older proxies, which then refuse the pipeline', () => {
-  const content = world.control.compiler.units().get('pipeline/default/checks')?.unit.content as PipelineContent;
-  for (const minor of [22, 23]) expect(contentFor('pipeline', content, minor).flow).toEqual(content.flow);
 });
 
 const site = server('web', 8080, [route('/', 'checks')]);

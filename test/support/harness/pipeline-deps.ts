@@ -40,7 +40,6 @@ export function scriptedFilter(scripts: Readonly<Record<string, Script>>, life: 
       results: ['failed', 'other'] as string[],
       status: 'stable',
       untrusted: 'yes',
-      since: '0.1.0',
     }),
     create(spec, { name }): FilterInstance {
       const label = spec.version === undefined ? name : `${name}@${spec.version}`;

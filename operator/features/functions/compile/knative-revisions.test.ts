@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { reducedUnit } from '#operator/fleet/publish/views/known-unit.ts';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { knativeIngress, privateRule, split } from '#test/support/fixtures/knative-manifests.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
@@ -11,24 +10,20 @@ const route = (splits: readonly object[], metadata = {}) =>
   knativeIngress('f', { rules: [privateRule(host, { splits })] }, metadata);
 
 /** The filter's spec as a proxy gets it, after the documents have arrived one by one. */
-function specFor(minor: number, ...documents: readonly object[]): unknown {
+function specFor(...documents: readonly object[]): unknown {
   const functions = { ...functionsOfFiles, namespaces: ['default'], runtimes: ['knative' as const] };
   const compiler = createCompiler({ portMode: 'files', functions });
   const others = [...service('a', 1), ...documents].flatMap((document) => readDocument(document, '').objects);
   for (const object of [rawObject('FunctionSpec', 'f', { runtime: 'knative', image: 'f' }), ...others]) {
     compiler.update([{ type: 'upsert', object }]);
   }
-  const compiled = compiler.units().get('pipeline/FunctionSpec/default/f');
-  const unit = compiled === undefined ? undefined : reducedUnit(compiled, minor).unit;
+  const unit = compiler.units().get('pipeline/FunctionSpec/default/f')?.unit;
   return unit?.kind === 'pipeline' ? unit.content.filters[0]?.spec : undefined;
 }
 
-it('calls the revisions of Knative directly, except from older proxies', () => {
+it('calls the revisions of Knative directly', () => {
   const knative = { host, splits: [{ name: 'a', percent: 100 }] };
-  expect(specFor(16, route([split('a')]))).toMatchObject({ revisions: [{ name: 'f', knative }] });
-  const older = specFor(15, route([split('a')]));
-  expect(older).toMatchObject({ revisions: [{ name: 'f' }] });
-  expect(older).not.toHaveProperty('revisions.0.knative');
+  expect(specFor(route([split('a')]))).toMatchObject({ revisions: [{ name: 'f', knative }] });
 });
 
 it.each([
@@ -37,5 +32,5 @@ it.each([
   ['names a missing port', route([split('a', 100, { servicePort: 1 })])],
   ['has an invalid header', route([split('a', 100, { appendHeaders: { 'a b': 'c' } })])],
 ])("calls Knative's host if its Ingress %s", (_, ingress) => {
-  expect(specFor(16, ingress)).toMatchObject({ revisions: [{ knative: { host, splits: [] } }] });
+  expect(specFor(ingress)).toMatchObject({ revisions: [{ knative: { host, splits: [] } }] });
 });

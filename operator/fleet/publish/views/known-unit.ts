@@ -56,9 +56,8 @@ function withOlderFilters(content: AnyUnit['content'], minor: number): AnyUnit['
   const filters = content.filters.map((filter) => {
     const schema = filterSchemas.get(filter.kind);
     if (schema === undefined) return filter;
-    const usable = schema.forOlderProxy?.(filter.spec, minor) ?? filter.spec;
     // Only optional fields are removed, so the spec is still valid.
-    const spec = withoutNewer((schema.expandsTo ?? schema).spec, usable, minor) as typeof filter.spec;
+    const spec = withoutNewer((schema.expandsTo ?? schema).spec, filter.spec, minor) as typeof filter.spec;
     return spec === filter.spec ? filter : { ...filter, spec };
   });
   return filters.every((filter, index) => filter === content.filters[index]) ? content : { ...content, filters };

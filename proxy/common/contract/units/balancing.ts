@@ -50,9 +50,9 @@ const probeContent = z.strictObject({
   /** Absent means the port of the server. */
   port: positive.optional(),
   /** Absent means the server's protocol. With `port`, a check of an HTTP/2 server then also tries HTTP/1.1. */
-  protocol: z.enum(['http1', 'http2']).optional().meta({ since: 23 }),
+  protocol: z.enum(['http1', 'http2']).optional(),
   /** Absent means the server's scheme. */
-  scheme: z.enum(['http', 'https']).optional().meta({ since: 23 }),
+  scheme: z.enum(['http', 'https']).optional(),
   /** Path and query; empty means the path of the server. For `grpc`, the name of the service. */
   target: z.string(),
   method: z.string(),
@@ -71,7 +71,7 @@ export const healthContent = z.strictObject({
   fails: positive,
   passes: positive,
   /** While all servers are unhealthy, all of them are used. */
-  failOpen: z.literal(true).optional().meta({ since: 26 }),
+  failOpen: z.literal(true).optional(),
   /** A check passes if all of them do. */
   probes: z.array(probeContent),
 });
@@ -83,18 +83,15 @@ export const backendFields = {
    * Names the route, the Service and the port. Upstreams with the same value share their circuit breaker, their
    * concurrency limit and their ejections, each where the setting is equal.
    */
-  routeBackend: z.string().optional().meta({ since: 23 }),
+  routeBackend: z.string().optional(),
   /** Limits that do not apply to gRPC calls, because they were set for all backends of a class or Gateway. */
-  notForGrpc: z
-    .array(z.enum(['timeout', 'timeLimit', 'slowMs']))
-    .optional()
-    .meta({ since: 23 }),
+  notForGrpc: z.array(z.enum(['timeout', 'timeLimit', 'slowMs'])).optional(),
   /** The cookie of `sticky` also keeps a client on this side of a split, so responses from the cache set it too. */
-  isInSplit: z.literal(true).optional().meta({ since: 23 }),
+  isInSplit: z.literal(true).optional(),
   /** The filter has a second upstream for the requests that reach no server of this one. standbyOf() gives its name. */
-  hasStandby: z.literal(true).optional().meta({ since: 25 }),
+  hasStandby: z.literal(true).optional(),
   /** Retries are explicitly switched off, so a request that was sent on a new connection is never sent again. */
-  isRetryOff: z.literal(true).optional().meta({ since: 27 }),
+  isRetryOff: z.literal(true).optional(),
 };
 
 export const shortestCheckIntervalMs = 100;

@@ -35,7 +35,7 @@ const storeLimits = z.strictObject({
   maxQueuedBytes: count,
   whenQueueFull: z.enum(['refuse', 'dropOldest']),
   /** Only with `refuse`. */
-  skipsAbsent: z.literal(true).optional().meta({ since: 16 }),
+  skipsAbsent: z.literal(true).optional(),
   maxSessionBytes: count,
   maxRetainedMessages: count,
   maxRetainedBytes: count,
@@ -43,19 +43,19 @@ const storeLimits = z.strictObject({
 
 const brokerService = z.strictObject({
   /** Operators never send this. A proxy sets it while the operator cannot read an input (resolve-inputs.ts). */
-  refusesNewClients: z.literal(true).optional().meta({ since: 25, protects: true }),
+  refusesNewClients: z.literal(true).optional(),
   anonymous: z.boolean(),
   brokerMode: z.boolean(),
   /** For a client with a token, the claim that replaces the user name. */
-  usernameClaim: z.string().min(1).optional().meta({ since: 15, protects: true }),
-  usernameFromCertificate: z.literal(true).optional().meta({ since: 21, protects: true }),
+  usernameClaim: z.string().min(1).optional(),
+  usernameFromCertificate: z.literal(true).optional(),
   /** The contents of a password file and an ACL file in the format of mosquitto (mosquitto-files.ts). */
-  passwordFile: z.string().optional().meta({ since: 21, protects: true, secret: true }),
-  aclFile: z.string().optional().meta({ since: 21, protects: true, secret: true }),
+  passwordFile: z.string().optional().meta({ secret: true }),
+  aclFile: z.string().optional().meta({ secret: true }),
   /** A client cannot take the id of another user's session. */
-  protectsSessions: z.literal(true).optional().meta({ since: 15, protects: true }),
+  protectsSessions: z.literal(true).optional(),
   /** A forbidden message ends an MQTT 3 connection. Older proxies always do that. */
-  closesOnForbidden: z.literal(true).optional().meta({ since: 16 }),
+  closesOnForbidden: z.literal(true).optional(),
   /** Clients per proxy. 0 is unlimited. */
   maxConnections: count,
   connectionLimit: rateLimit.optional(),
@@ -68,7 +68,7 @@ const brokerService = z.strictObject({
   /** Without this and `sqlite`, each proxy uses its own memory. */
   redis: redisStore.optional(),
   /** The proxy keeps a file in its state folder. An older one must not acknowledge messages that it does not store. */
-  sqlite: z.literal(true).optional().meta({ since: 19, protects: true }),
+  sqlite: z.literal(true).optional(),
 });
 export type BrokerService = z.infer<typeof brokerService>;
 

@@ -14,7 +14,7 @@ export const collectorContent = z.strictObject({
   /** A tenant chose this address, so it must not be inside the cluster. */
   outside: z.literal(true).optional(),
   /** The host is a tenant's Service, so the company's HTTP proxy is not used even if the name does not resolve. */
-  isService: z.literal(true).optional().meta({ since: 24 }),
+  isService: z.literal(true).optional(),
 });
 export type Collector = z.infer<typeof collectorContent>;
 

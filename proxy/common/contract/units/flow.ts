@@ -37,7 +37,7 @@ const stepRequest = z.strictObject({
   method: z.enum(stepMethods),
   path: z.string(),
   query: parameters.optional(),
-  form: parameters.optional().meta({ since: 24, protects: true }),
+  form: parameters.optional(),
   headers: z.record(z.string(), sourced(z.string(), { secrets: true })).optional(),
   copyHeaders: z.array(z.string()).optional(),
   body: z.unknown().meta({ secret: 'byName' }).optional(),
@@ -52,8 +52,6 @@ const stepLoop = z.strictObject({
 });
 export type StepLoop = z.infer<typeof stepLoop>;
 
-const ofSteps = { since: 23, protects: true };
-
 export const branchNode = z.strictObject({
   /** Name of an entry of `filters`, or `END`. */
   filter: z.string(),
@@ -62,20 +60,17 @@ export const branchNode = z.strictObject({
   namespace: z.string(),
   jumpIf: z.record(z.string(), z.string()).meta({ secret: false }),
   /** Replaces the path of the namespace's request. Without it, a server would get the client's path. */
-  path: z.string().optional().meta({ since: 20, protects: true }),
-  request: stepRequest.optional().meta(ofSteps),
-  each: stepLoop.optional().meta(ofSteps),
+  path: z.string().optional(),
+  request: stepRequest.optional(),
+  each: stepLoop.optional(),
   /** A template expression without braces. The step is skipped if the expression is false. */
-  if: z.string().optional().meta({ since: 24, protects: true }),
+  if: z.string().optional(),
   /** Milliseconds for which a successful response is used again. */
-  reuse: z.number().min(1).optional().meta({ since: 24, protects: true }),
+  reuse: z.number().min(1).optional(),
   /** Statuses that count as success. */
-  accept: z.array(z.number().int()).optional().meta(ofSteps),
+  accept: z.array(z.number().int()).optional(),
   /** Values that the headers and parameters of `request` refer to, in base64, by `sourceId`. */
-  values: z
-    .record(z.string(), z.string().meta({ secret: true }))
-    .optional()
-    .meta(ofSteps),
+  values: z.record(z.string(), z.string().meta({ secret: true })).optional(),
 });
 
 export const flowNode = z.strictObject({
@@ -87,8 +82,7 @@ export const flowNode = z.strictObject({
       /** Absent = no limit. */
       timeout: z.number().int().min(0).optional(),
     })
-    .optional()
-    .meta({ since: 7, protects: true }),
+    .optional(),
 });
 export type NodeContent = z.infer<typeof flowNode>;
 

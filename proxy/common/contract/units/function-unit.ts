@@ -25,7 +25,7 @@ export const functionContent = z.strictObject({
   /** An ES module in JavaScript or TypeScript, as the user wrote it. */
   code: z.string(),
   /** `code` is a bundle in base64 instead (../bundled-code.ts). */
-  bundled: z.literal(true).optional().meta({ since: 19 }),
+  bundled: z.literal(true).optional(),
   env: z.record(z.string(), z.string().meta({ secret: true })),
   /** The variables whose values come from Secrets. The runner hides them in its log and in errors. */
   secretEnv: z.array(z.string()).optional(),
@@ -35,7 +35,7 @@ export const functionContent = z.strictObject({
   /** Per call, until the response has ended. */
   timeout: ms.min(1),
   /** If set, `timeout` is suspended while the response body streams. */
-  streamIdleTimeout: ms.min(1).optional().meta({ since: 19 }),
+  streamIdleTimeout: ms.min(1).optional(),
   /** Bytes for each worker; 0 = the runner's default. */
   memory: count,
   /** Concurrent calls per worker; 0 = no limit. */
@@ -53,7 +53,7 @@ export const functionContent = z.strictObject({
   /** With `tenancy: strict`: inside the cluster, the function only reaches the Services of its namespace. */
   confined: z.boolean(),
   /** Where `net` and `tls` may connect (primitives/net/destinations.ts). */
-  destinations: z.array(z.string()).optional().meta({ since: 19 }),
+  destinations: z.array(z.string()).optional(),
 });
 export type FunctionContent = z.infer<typeof functionContent>;
 

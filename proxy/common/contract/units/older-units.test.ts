@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { absenceOf, walkFields } from '#proxy/common/primitives/schema/shape.ts';
-import { protocolVersion } from '../messages.ts';
+import { oldestMinor, protocolVersion } from '../messages.ts';
 import { fieldsKnownTo, withoutNewer } from './older-units.ts';
 import { unitKinds } from './units.ts';
 
@@ -60,23 +60,10 @@ describe('fields of units', () => {
     [...walkFields(content)].map((field) => ({ ...field, id: `${kind} ${field.path}` })),
   );
 
-  it('state the version that introduced them, unless proxies of protocol 1.1 know them', () => {
-    const file = join(import.meta.dirname, 'fields-1.1.txt');
-    const released = new Set(readFileSync(file, 'utf8').trimEnd().split('\n'));
-    const kinds = new Set([...released].map((id) => id.split(' ')[0]));
-    const covered = (id: string): boolean =>
-      fields.some((above) => above.meta.since > 0 && (id.startsWith(`${above.id}.`) || id.startsWith(`${above.id}[]`)));
-    const unmarked = fields
-      .filter(({ id, meta }) => meta.since === 0 && !released.has(id) && kinds.has(id.split(' ')[0]) && !covered(id))
-      .map(({ id }) => id);
-    expect(unmarked, 'add .meta({ since: N }), see the head of units.ts').toEqual([]);
-  });
-
   it('are optional if a later version introduced them, because older operators do not send them', () => {
     const brought = fields.filter(({ meta }) => meta.since > 0);
-    expect(brought.length).toBeGreaterThan(0);
     expect(brought.filter(({ schema: field }) => !absenceOf(field).optional).map(({ id }) => id)).toEqual([]);
-    expect(Math.max(...brought.map(({ meta }) => meta.since))).toBeLessThanOrEqual(protocolVersion.minor);
+    expect(brought.filter(({ meta }) => meta.since > protocolVersion.minor).map(({ id }) => id)).toEqual([]);
   });
 
   it('are all known to proxies of this version', () => {
@@ -87,5 +74,7 @@ describe('fields of units', () => {
 it('has a line for each version of the protocol in its documentation', () => {
   const page = readFileSync(join(root, 'docs/internals/push-protocol.md'), 'utf8');
   const versions = [...page.matchAll(/^\| 1\.(\d+) \|/gm)].map(([, minor]) => Number(minor));
-  expect([...new Set(versions)]).toEqual(Array.from({ length: protocolVersion.minor + 1 }, (_, minor) => minor));
+  expect([...new Set(versions)]).toEqual(
+    Array.from({ length: protocolVersion.minor - oldestMinor + 1 }, (_, index) => oldestMinor + index),
+  );
 });

@@ -18,10 +18,9 @@ const tokenPlace = {
   stableName: z
     .string()
     .regex(/^[\w-]+$/)
-    .optional()
-    .meta({ since: 23 }),
+    .optional(),
   /** The backends that have no Pods. Their sessions have ended. */
-  ended: z.array(backendId).optional().meta({ since: 23 }),
+  ended: z.array(backendId).optional(),
 };
 
 /** The session settings of an upstream. */
@@ -44,6 +43,6 @@ export const shareSessions = z.strictObject({
   own: backendId.nullable(),
   later: z.array(backendId),
   /** The probability that the path takes a session of an `ended` backend. */
-  chanceAgain: z.number().min(0).max(1).optional().meta({ since: 23 }),
+  chanceAgain: z.number().min(0).max(1).optional(),
 });
 export type ShareSessions = z.infer<typeof shareSessions>;

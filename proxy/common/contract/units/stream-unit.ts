@@ -16,16 +16,16 @@ export const streamContent = z.strictObject({
       endpoints: z.string().nullable(),
       weight: z.number().int().min(1),
       /** With `terminate`: the protocol to agree to if the client offers it. */
-      alpn: z.string().optional().meta({ since: 20 }),
+      alpn: z.string().optional(),
       /** With `terminate`: the connection to the backend is encrypted again. */
-      tls: upstreamTls.optional().meta({ since: 22, protects: true }),
+      tls: upstreamTls.optional(),
     }),
   ),
   /**
    * What ReferenceGrants let the route reach: `namespace/service`, or `namespace` for all of its Services. The list does not
    * depend on `backends`, because a connection outlasts the route's reference to its backend, but not the grant.
    */
-  grants: z.array(z.string()).optional().meta({ since: 25 }),
+  grants: z.array(z.string()).optional(),
   /** Server names that belong to more specific listeners: `a.io` or `*.a.io`. */
   exceptHosts: z.array(z.string()).optional(),
   /** Every connection to a backend begins with a PROXY header of this version. */

@@ -48,7 +48,7 @@ export const pathTracing = z.strictObject({
   trustIncoming: z.boolean().optional(),
   spanName: z.string().optional(),
   /** The object that defines the path, if several objects share its rule: `HTTPRoute/shop/items`. */
-  route: z.string().optional().meta({ since: 16 }),
+  route: z.string().optional(),
 });
 export type PathTracing = z.infer<typeof pathTracing>;
 

@@ -76,7 +76,7 @@ const portLimits = z.strictObject({
   connectionLifetime: ms.optional(),
   /** Bytes per second. */
   minBodyRate: z.number().int().min(0).optional(),
-  headerFields: z.number().int().min(1).optional().meta({ since: 2, protects: true }),
+  headerFields: z.number().int().min(1).optional(),
 });
 export type PortLimits = z.infer<typeof portLimits>;
 
@@ -94,25 +94,25 @@ const listenerContent = z.strictObject({
   /** Set if and only if the listener serves https. */
   tls: tlsContent.optional(),
   /** Also serves HTTP/3, on the same port number of UDP. Only with `tls`. */
-  http3: z.literal(true).optional().meta({ since: 17 }),
+  http3: z.literal(true).optional(),
   meshTls: meshFields.listener,
-  mqtt: listenerMqtt.optional().meta({ since: 14, protects: true }),
-  streams: listenerStreams.optional().meta({ since: 19, protects: true }),
+  mqtt: listenerMqtt.optional(),
+  streams: listenerStreams.optional(),
   /** `namespace/name` of the Gateway that has the port for itself. */
-  gateway: z.string().optional().meta({ since: 19 }),
+  gateway: z.string().optional(),
   /** Networks whose forwarding headers are trusted. All lists of peers default to the process settings. */
   trustedPeers: strings.optional(),
   /** Peers whose connections begin with a PROXY header. */
   proxyProtocolFrom: strings.optional(),
   // A proxy that ignored the next three fields would apply IP filters to the load balancer's address.
   /** Peers whose connections may begin with a PROXY header. */
-  optionalProxyProtocolFrom: strings.optional().meta({ since: 24, protects: true }),
+  optionalProxyProtocolFrom: strings.optional(),
   /** Peers that may only state the client's address (router/clients/real-ip.ts). */
-  realIpFrom: strings.optional().meta({ since: 24, protects: true }),
+  realIpFrom: strings.optional(),
   /** The client's position in X-Forwarded-For, from the right. Only with `realIpFrom`. */
-  trustedHops: z.number().int().min(0).optional().meta({ since: 24, protects: true }),
+  trustedHops: z.number().int().min(0).optional(),
   /** The peers in `realIpFrom` may also state the client's protocol. */
-  trustForwardedProto: z.literal(true).optional().meta({ since: 25 }),
+  trustForwardedProto: z.literal(true).optional(),
   limits: portLimits.optional(),
 });
 
@@ -138,33 +138,30 @@ const ownerContent = z.strictObject({
   /** The paths serve ACME challenges (RFC 8555 8.3), ahead of the host's owner, and nothing else. */
   challenges: z.literal(true).optional(),
   /** As in nginx, a path that leads above the root is refused, and a rewrite starts from the normalised path. */
-  normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
+  normalizesPaths: z.literal(true).optional(),
   /** Requests with this destination port in their PROXY header count as HTTPS: the load balancer terminates TLS. */
-  relayedHttpsPort: z.number().int().min(1).max(65535).optional().meta({ since: 21 }),
+  relayedHttpsPort: z.number().int().min(1).max(65535).optional(),
   /** A redirect to https leads to the host in X-Forwarded-Host of a trusted peer. */
-  usesForwardedHost: z.literal(true).optional().meta({ since: 21 }),
+  usesForwardedHost: z.literal(true).optional(),
   /** Routes and filters compare the decoded path and never normalise it. */
-  matchesAsSent: z.literal(true).optional().meta({ since: 16 }),
+  matchesAsSent: z.literal(true).optional(),
   /** gRPC calls that match no rule get NOT_FOUND instead of UNIMPLEMENTED. */
-  grpcNotFound: z.literal(true).optional().meta({ since: 16 }),
+  grpcNotFound: z.literal(true).optional(),
   /** The owner shares its hosts. Its paths compete with those of other owners (router/merged-routes.ts). */
-  merged: z.literal(true).optional().meta({ since: 14, protects: true }),
+  merged: z.literal(true).optional(),
   /** For a merged owner: unmatched requests do not fall through to a catch-all, which may be another tenant's. */
-  keepsHosts: z.literal(true).optional().meta({ since: 14, protects: true }),
+  keepsHosts: z.literal(true).optional(),
   /** For a merged owner: a listener without an exact hostname supplies certificates for its hosts only from these namespaces. */
-  certificateNamespaces: strings.optional().meta({ since: 16 }),
+  certificateNamespaces: strings.optional(),
   /**
    * For a host that several namespaces share: the namespaces whose certificates may serve the host, beginning with its
    * holder. Without the field, only the namespace of the first rule provides certificates.
    */
-  certifiers: strings.optional().meta({ since: 25 }),
+  certifiers: strings.optional(),
   /** Hostnames of a Gateway's listeners on this TLS port: `a.io`, `*.a.io` or `` (router/hosts/host-table.ts). */
-  serverNames: strings.optional().meta({ since: 14 }),
+  serverNames: strings.optional(),
   /** For an owner without rules: the pipelines whose error pages cover requests for these hostnames that have no route. */
-  errorPages: z
-    .strictObject({ hostnames: strings, pipelines: z.array(unitName) })
-    .optional()
-    .meta({ since: 21 }),
+  errorPages: z.strictObject({ hostnames: strings, pipelines: z.array(unitName) }).optional(),
   /** For an owner without rules: the filters of a Gateway's listener, which run before a route is chosen. */
   listenerFilters: z
     .strictObject({
@@ -174,12 +171,11 @@ const ownerContent = z.strictObject({
       hostnames: strings,
       exceptHostnames: strings,
     })
-    .optional()
-    .meta({ since: 22, protects: true }),
+    .optional(),
   /** Live units; set only on an https listener. */
   certificates: z.array(unitName).optional(),
-  tls: hostTls.optional().meta({ since: 12, protects: true }),
-  stream: streamContent.optional().meta({ since: 19, protects: true }),
+  tls: hostTls.optional(),
+  stream: streamContent.optional(),
   ipFilter: ipFilterContent.nullable(),
   xForwardedFor: z.boolean(),
   /** Bytes; negative = no limit; 0 = 4 MiB, but none for a gRPC call. */
@@ -188,8 +184,8 @@ const ownerContent = z.strictObject({
   after: unitName.nullable(),
   fallthrough: z.strictObject({ beforePipeline: z.boolean(), pipeline: z.boolean() }),
   accessLogFormat: z.string(),
-  accessLog: accessLogContent.omit({ format: true }).optional().meta({ since: 14 }),
-  tracing: tracingContent.optional().meta({ since: 14 }),
+  accessLog: accessLogContent.omit({ format: true }).optional(),
+  tracing: tracingContent.optional(),
 });
 
 export const hostMatch = z.discriminatedUnion('kind', [
@@ -219,9 +215,9 @@ export const pathContent = z.strictObject({
   pathPrefix: z.string(),
   pathRegexp: z.string(),
   /** With longest-path matching: the length that `pathRegexp` counts as. With 0 it comes after all other paths. */
-  pathLength: z.number().int().min(0).optional().meta({ since: 12, protects: true }),
+  pathLength: z.number().int().min(0).optional(),
   /** In a merged owner: orders paths of the same rank, in place of their conditions (router/match-index.ts). */
-  matchOrder: z.array(z.number().int()).length(5).optional().meta({ since: 24, protects: true }),
+  matchOrder: z.array(z.number().int()).length(5).optional(),
   ipFilter: ipFilterContent.nullable(),
   /** Empty = any. */
   methods: strings,
@@ -235,34 +231,32 @@ export const pathContent = z.strictObject({
     .strictObject({
       weight: z.number().int().min(1),
       rest: z.number().int().min(0),
-      sessions: shareSessions.optional().meta({ since: 21 }),
+      sessions: shareSessions.optional(),
     })
-    .optional()
-    .meta({ since: 13, protects: true }),
+    .optional(),
   /** In a merged owner: an equally specific path of the host's owner is older and takes precedence. */
-  yields: z.literal(true).optional().meta({ since: 14, protects: true }),
+  yields: z.literal(true).optional(),
   rewriteTarget: z.string(),
   /** null = the route stays in the table and responds with 503 (fail closed). */
   pipeline: unitName.nullable(),
   /** Pipelines that run first, in order. A request continues only if none of them responds. */
-  through: z.array(unitName).optional().meta({ since: 14, protects: true }),
+  through: z.array(unitName).optional(),
   /** `rewriteTarget` applies after `through`. Only with the semantics `longest`. */
-  rewritesLast: z.literal(true).optional().meta({ since: 20, protects: true }),
+  rewritesLast: z.literal(true).optional(),
   /**
    * Pipelines that run last, in order. Each runs if the request has passed the first `depth` pipelines of `through`, and
    * either no flow has ended early or it has `always`.
    */
   after: z
     .array(z.strictObject({ pipeline: unitName, depth: z.number().int().min(0), always: z.boolean() }))
-    .optional()
-    .meta({ since: 20 }),
+    .optional(),
   /** Takes precedence over the pipeline. */
   redirect: redirectContent.optional(),
   /** 0 = the owner's; negative = no limit. */
   clientMaxBodySize: z.number().int(),
   setHeaders: z.record(z.string(), z.string()),
-  accessLog: accessLogContent.optional().meta({ since: 14 }),
-  tracing: pathTracing.optional().meta({ since: 14 }),
+  accessLog: accessLogContent.optional(),
+  tracing: pathTracing.optional(),
 });
 export type PathContent = z.infer<typeof pathContent>;
 
@@ -270,9 +264,9 @@ export type PathContent = z.infer<typeof pathContent>;
 const ruleContent = z.strictObject({
   hosts: z.array(hostMatch),
   /** For merged owners: exact names and suffixes among `hosts` that the rule does not serve. */
-  exceptHosts: z.array(hostMatch).optional().meta({ since: 14, protects: true }),
+  exceptHosts: z.array(hostMatch).optional(),
   /** For merged owners: the owner whose `listenerFilters` run first. While that owner is missing, requests get 503. */
-  listenerFilters: unitName.optional().meta({ since: 22, protects: true }),
+  listenerFilters: unitName.optional(),
   ipFilter: ipFilterContent.nullable(),
   paths: z.array(pathContent),
 });
@@ -293,7 +287,7 @@ const upstreamRetry = z.strictObject({
   /** Status codes that count as failures; empty = 500 and above. */
   codes: z.array(z.number().int()),
   /** Retries that the budget allows even without other requests. Absent = 10. */
-  reserve: z.number().int().min(1).optional().meta({ since: 14 }),
+  reserve: z.number().int().min(1).optional(),
 });
 
 const pipelineFilter = z.strictObject({
@@ -304,18 +298,15 @@ const pipelineFilter = z.strictObject({
   /** Path of a pool inside the spec (`pools[0]`) → its upstream unit. */
   upstreams: z.record(z.string(), unitName),
   /** Values that the spec references, in base64, by `sourceId`. Absent = none. */
-  values: z
-    .record(z.string(), z.string().meta({ secret: true }))
-    .optional()
-    .meta({ since: 4, protects: true }),
+  values: z.record(z.string(), z.string().meta({ secret: true })).optional(),
   /** The same for long values, as the names of their units. */
-  sharedValues: z.record(z.string(), unitName).optional().meta({ since: 5, protects: true }),
+  sharedValues: z.record(z.string(), unitName).optional(),
   /** The unit with the Consumers that the filter may admit. */
-  consumers: unitName.optional().meta({ since: 20, protects: true }),
+  consumers: unitName.optional(),
   /** Hosts that may be inside the cluster when the filter makes its own requests. Absent = any. */
-  inside: strings.optional().meta({ since: 9, protects: true }),
+  inside: strings.optional(),
   /** For the requests of a forward proxy. */
-  retry: upstreamRetry.optional().meta({ since: 12 }),
+  retry: upstreamRetry.optional(),
 });
 
 export const pipelineContent = z.strictObject({
@@ -345,9 +336,9 @@ const upstreamServer = z.strictObject({
   host: z.string(),
   port: z.number().int().min(1).max(65535),
   /** A tenant chose this address, so it must not be inside the cluster. */
-  outside: z.literal(true).optional().meta({ since: 8, protects: true }),
+  outside: z.literal(true).optional(),
   /** Connections go through the company's HTTP proxy, if the process is set to use one. */
-  useEnvProxy: z.literal(true).optional().meta({ since: 24 }),
+  useEnvProxy: z.literal(true).optional(),
   /** A prefix for the request's path; `` for none. */
   path: z.string(),
   /** -1 = not set. */
@@ -368,8 +359,8 @@ const upstreamBreaker = z.strictObject({
   slowMs: ms,
   openMs: ms,
   /** `openMs` grows up to this while trial calls fail. */
-  maxOpenMs: ms.optional().meta({ since: 12 }),
-  mode: z.enum(['metricsOnly', 'forcedOpen']).optional().meta({ since: 12, protects: true }),
+  maxOpenMs: ms.optional(),
+  mode: z.enum(['metricsOnly', 'forcedOpen']).optional(),
   /** Trial calls that are allowed afterwards. They decide whether the breaker closes or opens again. */
   trials: z.number().int().min(1),
   /** The timeout for all trial calls; 0 = none. */
@@ -386,49 +377,49 @@ export const upstreamContent = z.strictObject({
   /** Overrides the protocol of servers and endpoints. */
   protocol: upstreamProtocol.optional(),
   /** Overrides all protocols: a request is sent with HTTP/2 if it came that way, and otherwise with HTTP/1.1. */
-  keepsVersion: z.literal(true).optional().meta({ since: 20 }),
+  keepsVersion: z.literal(true).optional(),
   /** Live unit whose addresses are used in addition to `servers`. */
   endpoints: unitName.nullable(),
   balancer: z.enum(['roundRobin', 'random', 'weightedRandom']),
   /** Replaces `balancer`. */
-  selection: selectionContent.optional().meta({ since: 12 }),
-  sticky: stickyContent.optional().meta({ since: 12 }),
+  selection: selectionContent.optional(),
+  sticky: stickyContent.optional(),
   /** Sessions stay with the server that issued their ID in this header. In lower case. */
-  sessionHeader: z.string().optional().meta({ since: 20 }),
+  sessionHeader: z.string().optional(),
   /** If set, `sticky` is ignored. */
-  persistence: persistenceContent.optional().meta({ since: 21 }),
-  slowStart: ms.min(1).optional().meta({ since: 12 }),
-  outliers: outliersContent.optional().meta({ since: 12 }),
-  health: healthContent.optional().meta({ since: 12 }),
-  maxConcurrent: z.number().int().min(1).optional().meta({ since: 12 }),
-  connectTimeout: ms.min(1).optional().meta({ since: 12 }),
+  persistence: persistenceContent.optional(),
+  slowStart: ms.min(1).optional(),
+  outliers: outliersContent.optional(),
+  health: healthContent.optional(),
+  maxConcurrent: z.number().int().min(1).optional(),
+  connectTimeout: ms.min(1).optional(),
   /** Replaces `--upstream-idle`, and also applies to gRPC streams and tunnels. 0 disables it. */
-  idleTimeout: ms.optional().meta({ since: 12 }),
+  idleTimeout: ms.optional(),
   /** The body of a request is collected before a server is called. */
-  bufferRequests: z.literal(true).optional().meta({ since: 21 }),
+  bufferRequests: z.literal(true).optional(),
   /** Replaces the scheme of `endpoints`. */
-  endpointScheme: z.enum(['http', 'https']).optional().meta({ since: 12, protects: true }),
+  endpointScheme: z.enum(['http', 'https']).optional(),
   /** Per attempt; 0 = none. */
   timeout: ms,
   setUpstreamHost: z.boolean(),
   /** The maximum size of a response body in bytes; 0 or negative = no limit. */
   serverMaxBodySize: z.number().int(),
   /** The maximum number of response header fields; absent = 1,000. */
-  serverMaxHeaderFields: z.number().int().min(1).optional().meta({ since: 2, protects: true }),
+  serverMaxHeaderFields: z.number().int().min(1).optional(),
   maxIdleConns: z.number().int().min(0),
   maxIdleConnsPerHost: z.number().int().min(0),
   /** Every connection begins with a PROXY header of this version. Absent = no header. */
   proxyProtocol: z.enum(['v1', 'v2']).optional(),
   /** If absent, a request is retried once, and only if it was certainly not processed. */
-  retry: upstreamRetry.optional().meta({ since: 10 }),
-  redirects: z.number().int().min(1).optional().meta({ since: 12 }),
+  retry: upstreamRetry.optional(),
+  redirects: z.number().int().min(1).optional(),
   /** Absent = all requests are sent. */
-  breaker: upstreamBreaker.optional().meta({ since: 11 }),
-  rate: upstreamRate.optional().meta({ since: 12, protects: true }),
+  breaker: upstreamBreaker.optional(),
+  rate: upstreamRate.optional(),
   /** Timeout until the response head, over all attempts. Absent = none. */
-  timeLimit: z.number().int().min(1).optional().meta({ since: 11 }),
+  timeLimit: z.number().int().min(1).optional(),
   /** `timeout` and `timeLimit` last until the end of the response body. Tunnels are exempt. */
-  timesBody: z.literal(true).optional().meta({ since: 15 }),
+  timesBody: z.literal(true).optional(),
   tls: upstreamTls,
   ...backendFields,
 });
@@ -444,7 +435,7 @@ const certificateContent = z.strictObject({
   /** The names that it covers, in lower case: host names, `*.a.io` for one label, addresses. */
   names: strings,
   /** Names for which it is only served if their own certificate has expired or does not suit the client. */
-  fallbackNames: strings.optional().meta({ since: 24 }),
+  fallbackNames: strings.optional(),
   /** Milliseconds since 1970. */
   notBefore: z.number().int(),
   notAfter: z.number().int(),

@@ -18,6 +18,6 @@ export const upstreamTls = z.strictObject({
    * If set, the server's certificate must have one of these names, and `serverName` is only used for SNI. A name with a
    * colon is a URI, such as a SPIFFE ID. Any other name is a DNS name.
    */
-  subjectAltNames: z.array(z.string()).min(1).optional().meta({ since: 14, protects: true }),
+  subjectAltNames: z.array(z.string()).min(1).optional(),
   mesh: meshFields.upstream,
 });

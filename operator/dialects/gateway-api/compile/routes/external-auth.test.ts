@@ -1,7 +1,6 @@
 // What the version of the CRDs changes about ExternalAuth. test/integration/routing/external-auth.test.ts sends requests.
 
 import { expect, it } from 'vitest';
-import { reducedUnit } from '#operator/fleet/publish/views/known-unit.ts';
 import { compile } from '#test/support/extensions.ts';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest } from '#test/support/fixtures/manifests.ts';
@@ -12,24 +11,22 @@ import { crdVersionKind, type GatewayOptions } from '../options.ts';
 function compiled(fields: object, version = '', options: Partial<GatewayOptions> = {}) {
   const backendRef = { name: 'auth', port: 80 };
   const filters = [{ type: 'ExternalAuth', externalAuth: { protocol: 'HTTP', backendRef, ...fields } }];
-  const spec = { parentRefs: [{ name: 'edge' }], rules: [{ filters, backendRefs: [backendRef] }] };
+  const route = { parentRefs: [{ name: 'edge' }], rules: [{ filters, backendRefs: [backendRef] }] };
   const objects = manifest(
     gatewayWith([{ name: 'http', port: 80, protocol: 'HTTP' }]),
-    gatewayObject('HTTPRoute', { name: 'shop' }, spec),
+    gatewayObject('HTTPRoute', { name: 'shop' }, route),
     ...service('auth', 9000),
   );
   const { upserts, diagnostics } = compile(
     [...objectsFromYaml(objects), rawObject(crdVersionKind, 'httproutes', { version }, { namespace: '' })],
     { portMode: 'files', gateways: { servicesIn: null, ...options } },
   );
-  /** The fields of the ForwardAuth filter, as a proxy with that minor version of the protocol gets them. */
-  const specFor = (minor: number) =>
-    upserts
-      .map((each) => reducedUnit(each, minor).unit)
-      .flatMap((unit) => (unit.kind === 'pipeline' ? unit.content.filters : []))
-      .find(({ kind }) => kind === 'ForwardAuth')?.spec;
+  const spec = upserts
+    .map(({ unit }) => unit)
+    .flatMap((unit) => (unit.kind === 'pipeline' ? unit.content.filters : []))
+    .find(({ kind }) => kind === 'ForwardAuth')?.spec;
   const findings = diagnostics.get('HTTPRoute/default/shop') ?? [];
-  return { specFor, findings: findings.map(({ code, path }) => `${code} ${path.split('.externalAuth.')[1]}`) };
+  return { spec, findings: findings.map(({ code, path }) => `${code} ${path.split('.externalAuth.')[1]}`) };
 }
 
 it.each([
@@ -42,30 +39,25 @@ it.each([
   ['', { crdVersion: 'v1.7.1' }, true],
   ['v1.7.1', { copiesAllAuthHeaders: true }, undefined],
 ])('warns of an empty allowedResponseHeaders with the CRDs %j and %j', (version, options, removeOnly) => {
-  const { specFor, findings } = compiled({}, version, options);
-  expect([specFor(22)?.['copyAllHeaders'], specFor(22)?.['removeOnly']]).toEqual([true, removeOnly]);
+  const { spec, findings } = compiled({}, version, options);
+  expect([spec?.['copyAllHeaders'], spec?.['removeOnly']]).toEqual([true, removeOnly]);
   expect(findings).toEqual(['SuspiciousValue http.allowedResponseHeaders']);
 });
 
 it('closes a rule that lists a control header, but only with CRDs that forbid it', () => {
   const http = { allowedResponseHeaders: ['X-User', 'Transfer-Encoding'] };
   expect(compiled({ http }, 'v1.7.0').findings).toEqual([]);
-  const { specFor, findings } = compiled({ http }, 'v1.7.1');
-  expect([specFor(22), findings]).toEqual([undefined, ['InvalidField http.allowedResponseHeaders']]);
+  const { spec, findings } = compiled({ http }, 'v1.7.1');
+  expect([spec, findings]).toEqual([undefined, ['InvalidField http.allowedResponseHeaders']]);
 });
 
 it('lowers a maxSize that is too large, with a warning', () => {
-  const { specFor, findings } = compiled({ protocol: 'GRPC', forwardBody: { maxSize: 2 ** 31 - 1 } });
-  expect(specFor(22)?.['forwardBody']).toEqual({ maxSize: 2 ** 24 });
+  const { spec, findings } = compiled({ protocol: 'GRPC', forwardBody: { maxSize: 2 ** 31 - 1 } });
+  expect(spec?.['forwardBody']).toEqual({ maxSize: 2 ** 24 });
   expect(findings).toEqual(['SuspiciousValue forwardBody.maxSize']);
 });
 
-it('keeps the fields that an older proxy must reject, and lets it copy headers instead of removing them', () => {
+it('passes on the protocol, the headers and the size of the body', () => {
   const grpc = { protocol: 'GRPC', grpc: { allowedHeaders: ['Cookie'] }, forwardBody: { maxSize: 9 } };
-  expect(compiled(grpc).specFor(21)).toMatchObject({
-    protocol: 'grpc',
-    sendHeaders: ['Cookie'],
-    forwardBody: { maxSize: 9 },
-  });
-  expect(compiled({}, 'v1.7.1').specFor(21)).toEqual(compiled({}).specFor(21));
+  expect(compiled(grpc).spec).toMatchObject({ protocol: 'grpc', sendHeaders: ['Cookie'], forwardBody: { maxSize: 9 } });
 });
