@@ -670,7 +670,7 @@ spec:
                   description: With `java`, a key selects the same partition as in the Java client of Kafka.
                   maxLength: 1024
                 acks:
-                  description: 'Who must have a message: `1` is the leader of its partition, `all` or `-1` all in-sync replicas. Default: `1` in Kafka, `all` in KafkaMQTT.'
+                  description: 'Who must have a message: `1` is the leader of its partition, `all` or `-1` all in-sync replicas. Default: `all`.'
                   x-kubernetes-int-or-string: true
                 mqtt:
                   type: object
@@ -714,7 +714,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                 sync:
                   type: boolean
-                  description: 'Responds when a broker has the message: 200, or 500 if that fails.'
+                  description: '`true` waits for the brokers and responds with 200. `false` does not wait. By default, the filter waits if its Pipeline confirms the request.'
                 serviceCanaries:
                   maxItems: 256
                   type: array

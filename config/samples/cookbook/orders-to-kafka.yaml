@@ -45,8 +45,6 @@ spec:
       backend: ['127.0.0.1:9092']
       topic:
         default: orders
-      # Without this, the client would be thanked for an order that is lost while the broker is down.
-      sync: true
     - name: accepted
       kind: Mock
       rules:

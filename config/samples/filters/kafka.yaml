@@ -28,6 +28,8 @@ spec:
       topic:
         dynamic:
           header: X-Topic
+      # For messages that may be lost, such as clicks. By default, the client only gets its 202 when Kafka has the message.
+      sync: false
     - name: accepted
       kind: Mock
       rules:

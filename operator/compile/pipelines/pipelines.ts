@@ -16,6 +16,7 @@ import { generatedPrefix, poolPipelineName, unitName } from '#proxy/common/contr
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { bearerErrors, withoutBearers } from './bearer.ts';
+import { copyingFilters } from './copies.ts';
 import { withCanonicalPem } from './filter-tls.ts';
 import type { KnownFilter, Stage } from './flow-walk.ts';
 import { flowWarnings } from './flow-warnings.ts';
@@ -329,6 +330,13 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
   const steps = compileSteps(read, spec.flow, { filters: known, source, place: at, runsLast: input.stage === 'after' });
   const flow = compileFlow(spec.flow, results, { ...at, values: steps.values });
   const nodes = spec.flow.length === 0 ? withoutBearers(flow.flow, known) : flow.flow;
+  for (const name of copyingFilters(nodes, known, input.stage)) {
+    // Warnings read the written spec, and proxies get the compiled one.
+    const [filter, content] = [known.get(name), filters.find((one) => one.name === name)];
+    if (filter?.schema.asCopy === undefined || content === undefined) continue;
+    known.set(name, { ...filter, spec: filter.schema.asCopy(filter.spec) });
+    content.spec = filter.schema.asCopy(content.spec);
+  }
   const written = { flow: nodes, names: [...results.keys()], filters: known };
   const flowErrors = [...flow.diagnostics, ...bearerErrors(written, { object, path })];
   diagnostics.push(...flowErrors, ...steps.diagnostics);

@@ -18,7 +18,7 @@ export const kafkaMqtt = defineFilter({
   async create(spec, scope) {
     const recordOf = recordBuilder(spec);
     const trouble = scope.trouble(`kafka://${spec.backend.join(',')}`, 'cannot make a Kafka record of a message');
-    const queue = await openQueue(spec, scope, 'all');
+    const queue = await openQueue(spec, scope);
     const full = rejection(scope, 503, 'the queue of unsent messages is full');
     const unsent = rejection(scope, 503, 'Kafka did not accept the message');
     const invalid = rejection(scope, 400, 'the message cannot be converted to a Kafka record');

@@ -59,7 +59,11 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
   }, 60_000);
 
   it('gets thousands of messages at once, without making clients wait', async () => {
-    const bench = await FilterBench.prepared(kafka, { backend: [broker.address], topic: { default: 'many' } }, deps);
+    const bench = await FilterBench.prepared(
+      kafka,
+      { backend: [broker.address], topic: { default: 'many' }, sync: false },
+      deps,
+    );
     const count = 20_000;
     deps.counted.length = 0;
     for (let i = 0; i < count; i++) {

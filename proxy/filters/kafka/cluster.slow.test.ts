@@ -49,7 +49,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
   const inSync = async () => (await partitionsOf('replicated')).map(({ isr }) => isr.length);
 
   /** The sender knows only the first broker, and has to discover the others. */
-  async function senderOf(topic: string, more: object = { acks: 'all' }): Promise<(index: number) => FilterRun> {
+  async function senderOf(topic: string, more: object = {}): Promise<(index: number) => FilterRun> {
     const key = { dynamic: { header: 'X-Key' } };
     const spec = { backend: cluster.addresses.slice(0, 1), topic: { default: topic }, key, sync: true, ...more };
     const bench = await FilterBench.prepared(kafka, spec, new RealTimeDeps(kafka));
@@ -121,7 +121,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
     expect(new Set(statuses)).toEqual(new Set([200, 500]));
   }, 400_000);
 
-  it('refuse a message that needs all replicas while too few are in sync, as those of KafkaMQTT do by default', async () => {
+  it('refuse a message that needs all replicas while too few are in sync, which is the default', async () => {
     await cluster.nodes[2]?.stop('SIGTERM');
     await expect.poll(async () => (await partitionsOf('strict'))[0]?.isr.length, pollOptions).toBe(2);
     const publish = async (more: object): Promise<unknown> => {
@@ -129,7 +129,7 @@ describe.skipIf(reason !== '')(`three Kafka brokers${reason}`, () => {
       const hooks = await hooksOf([filter], { deps: new RealTimeDeps(kafka) });
       return await hooks.publish(device(), message('strict'), false);
     };
-    const runs = [(await senderOf('strict'))(0), (await senderOf('strict', {}))(1)];
+    const runs = [(await senderOf('strict'))(0), (await senderOf('strict', { acks: 1 }))(1)];
     const verdicts = await Promise.all([publish({}), publish({ acks: 1 })]);
     expect(verdicts).toEqual([{ kind: 'refuse', reason: 'unavailable' }, undefined]);
     await expect.poll(() => runs.map(({ response }) => response?.status), pollOptions).toEqual([500, 200]);

@@ -18,7 +18,7 @@ const prepare = async (spec: object = {}) => {
   const backend = [`127.0.0.1:${await reservePort()}`];
   const bench = await FilterBench.prepared(
     kafka,
-    { backend, topic: { default: 'a' }, ...spec },
+    { backend, topic: { default: 'a' }, sync: false, ...spec },
     new RealTimeDeps(kafka),
   );
   return bench;
@@ -43,10 +43,15 @@ describe('Kafka', () => {
     ]);
   });
 
-  it('lets requests continue without waiting for the broker', async () => {
+  it('lets requests continue at once with `sync: false`', async () => {
     const bench = await prepare();
     const run = bench.send('/', post());
     expect([run.result, run.response]).toEqual(['', null]);
+  });
+
+  it('holds the request by default, until a broker has the message', async () => {
+    const run = (await prepare({ sync: undefined })).send('/', post());
+    expect([run.result, run.response]).toEqual([null, null]);
   });
 
   it.each([

@@ -1,9 +1,9 @@
-// Kafka: sends the request body as a message. Without `sync` it does not wait for the broker, and the response is left
-// to a later filter.
+// Kafka: sends the request body as a message. It waits for the brokers unless `sync` is false, which compile also sets
+// in a pipeline that only copies requests. Only `sync: true` makes a response of a success.
 
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
-import { type Deferred, defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { type Deferred, defineFilter, type RequestContext, type SideEffect } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
 import type { Message } from '#proxy/toolkit/kafka/brokers.ts';
 import { choice, openQueue } from '#proxy/toolkit/kafka/queue.ts';
@@ -17,17 +17,23 @@ export const kafka = defineFilter({
   async create(spec, scope) {
     const topicOf = choice(spec.topic);
     const keyOf = choice(spec.key ?? {});
-    const queue = await openQueue(spec, scope, 1);
+    const queue = await openQueue(spec, scope);
     const noTopic = rejection(scope, 400, 'the request has no valid topic');
     const nothing = rejection(scope, 500, 'there is no request to send in this namespace');
     const full = rejection(scope, 503, 'the queue of unsent messages is full');
 
-    function sendAndWait(ctx: RequestContext, topic: string, message: Message): Deferred<'sendErr'> | null {
+    function sendAndWait(
+      ctx: RequestContext,
+      topic: string,
+      message: Message,
+      queued?: SideEffect,
+    ): Deferred<'sendErr'> | null {
       const token = ctx.defer<'sendErr'>();
       const isTaken = queue.add(topic, message, (error) => {
         if (ctx.aborted !== null) return;
         if (error === null) {
-          answerWith(ctx, 200);
+          if (queued !== undefined) queued.isDone = true;
+          if (spec.sync === true) answerWith(ctx, 200);
           return token.complete('');
         }
         answerWith(ctx, 500, failure, HeaderList.of(['Content-Type', 'application/json']));
@@ -49,7 +55,7 @@ export const kafka = defineFilter({
           reject(ctx, noTopic);
           return 'parseErr';
         }
-        const queued = spec.sync ? undefined : ctx.sideEffects?.of(`${scope.id} ${topic}`);
+        const queued = spec.sync === true ? undefined : ctx.sideEffects?.of(`${scope.id} ${topic}`);
         if (queued?.isDone === true) return '';
         const key = keyOf(request.headers);
         return withRequestBody(ctx, (error, value) => {
@@ -58,8 +64,9 @@ export const kafka = defineFilter({
             return 'parseErr';
           }
           const message = key === '' ? { value } : { key: Buffer.from(key, 'latin1'), value };
-          const sent = spec.sync ? sendAndWait(ctx, topic, message) : queue.add(topic, message) ? '' : null;
-          if (queued !== undefined) queued.isDone = sent !== null;
+          const sent =
+            spec.sync !== false ? sendAndWait(ctx, topic, message, queued) : queue.add(topic, message) ? '' : null;
+          if (queued !== undefined && spec.sync === false) queued.isDone = sent !== null;
           if (sent !== null) return sent;
           reject(ctx, full, HeaderList.of(['Retry-After', '1']));
           return 'sendErr';

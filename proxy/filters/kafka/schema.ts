@@ -19,7 +19,9 @@ const spec = z.strictObject({
   topic: kafkaChoice('topic'),
   key: kafkaChoice('key').optional(),
   partitioner: kafkaPartitioner.optional().meta(needs('key')),
-  sync: flag('Responds when a broker has the message: 200, or 500 if that fails.').default(false),
+  sync: flag(
+    '`true` waits for the brokers and responds with 200. `false` does not wait. By default, the filter waits if its Pipeline confirms the request.',
+  ).optional(),
   acks: kafkaAcks.optional(),
   tls: kafkaTls.optional(),
   sasl: kafkaSasl.optional(),
@@ -31,6 +33,7 @@ export const kafkaSchema = defineFilterSchema({
   spec,
   results: ['parseErr', 'sendErr'],
   role: 'forwarder',
+  asCopy: (fields) => ({ ...fields, sync: fields.sync ?? false }),
   access: {
     ...harmless('backend', 'key', 'partitioner', 'sync', 'acks'),
     topic: { ...harmless('default'), dynamic: weakerIfSet },

@@ -20,8 +20,8 @@ export interface KafkaQueue {
 const closeMs = 2 * maxWaitMs + 1000;
 
 /** With `acks: all`, a message counts as sent when all in-sync replicas have it, and retries do not repeat it. */
-export async function openQueue(spec: KafkaSpec, scope: FilterScope, defaultAcks: 1 | 'all'): Promise<KafkaQueue> {
-  const { backend, partitioner, acks = defaultAcks } = spec;
+export async function openQueue(spec: KafkaSpec, scope: FilterScope): Promise<KafkaQueue> {
+  const { backend, partitioner, acks } = spec;
   const isDurable = acks !== 1;
   const url = `kafka://${backend.join(',')}`;
   const trouble = scope.trouble(url);

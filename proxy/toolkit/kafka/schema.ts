@@ -35,10 +35,9 @@ export const kafkaPartitioner = z
   .enum(['java'])
   .meta({ description: 'With `java`, a key selects the same partition as in the Java client of Kafka.' });
 
-/** The default is not filled in, because older proxies would reject the field. */
 export const kafkaAcks = z.union([z.literal('all'), z.literal(1), z.literal(-1)], { error: '`all` or `1`' }).meta({
   description:
-    'Who must have a message: `1` is the leader of its partition, `all` or `-1` all in-sync replicas. Default: `1` in Kafka, `all` in KafkaMQTT.',
+    'Who must have a message: `1` is the leader of its partition, `all` or `-1` all in-sync replicas. Default: `all`.',
   'x-kubernetes-int-or-string': true,
 });
 

@@ -59,7 +59,7 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
   it('delivers an order that the gateway accepted just before it shut down', async () => {
     const port = await reservePort();
     const filters = [
-      { name: 'kafka', kind: 'Kafka', backend: [broker.address], topic: { default: 'last' } },
+      { name: 'kafka', kind: 'Kafka', backend: [broker.address], topic: { default: 'last' }, sync: false },
       { name: 'accepted', kind: 'Mock', rules: [{ match: {}, code: 202 }] },
     ];
     const web = manifest(server('web', port, [route('/orders', 'last')]), pipeline('last', filters));

@@ -158,7 +158,11 @@ function traits({ http1, http2, companion }: Servers['ports'], closedPort: numbe
       flow: [{ parallel: { branches: [branch('a'), [{ filter: 'json', namespace: 'b' }]] } }, { filter: 'it' }],
       others: [fixed, { name: 'json', kind: 'Mock', rules: [{ match: {}, code: 200, body: '{"b":1}' }] }],
     },
-    Kafka: { fields: { backend: [`127.0.0.1:${closedPort}`] }, headers: { 'x-topic': 'orders' }, readsRequest: true },
+    Kafka: {
+      fields: { backend: [`127.0.0.1:${closedPort}`], sync: false },
+      headers: { 'x-topic': 'orders' },
+      readsRequest: true,
+    },
     MeshAdaptor: { headers: { 'x-user': 'staff-ada' } },
     Mirror: { fields: { pools: [{ servers: [{ url: beside }] }] } },
     Mock: { answers: { status: 200, body: 'Hello\n' } },
