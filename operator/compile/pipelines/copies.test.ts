@@ -21,7 +21,7 @@ const call = { filter: 'call', namespace: 'user' };
 const onFailure = (filter: string, result: string, target: string) => ({ filter, jumpIf: { [result]: target } });
 
 /** The value of `sync` that proxies get for the filter `kafka`. They wait unless it is false. */
-function compiledSync(kind: string, spec: object): unknown {
+function compiledSync(kind: string, spec: Record<string, unknown>): unknown {
   const compiler = createCompiler({ portMode: 'files' });
   compiler.update([{ type: 'upsert', object: rawObject(kind, 'a', spec) }]);
   const [filter] = [...compiler.units().values()].flatMap(({ unit }) =>
@@ -30,7 +30,7 @@ function compiledSync(kind: string, spec: object): unknown {
   return filter === undefined ? 'refused' : filter.spec['sync'];
 }
 
-function pipelineOf(nodes: readonly Node[], own: object = {}): object {
+function pipelineOf(nodes: readonly Node[], own: object = {}): Record<string, unknown> {
   const flow = nodes.map((node) => (typeof node === 'string' ? { filter: node } : node));
   const used = Object.entries({ ...filters, ...own }).filter(([name]) => JSON.stringify(flow).includes(`"${name}"`));
   return { flow, filters: used.map(([name, fields]) => ({ name, ...fields })) };
