@@ -385,6 +385,8 @@ export interface FilterInstance<R extends string = string> extends HasStates {
   readonly maxBodySize?: number;
   /** The filter caches responses, and needs `ctx.originalRequest`. */
   readonly caches?: boolean;
+  /** Query parameters from which it reads credentials. The access log masks them, even if the flow ends before it. */
+  readonly credentialParameters?: readonly string[];
   /** The routes of its pipeline treat requests as Envoy would. */
   readonly edge?: Edge | undefined;
   /** It may respond with `reroutes`, so the client's headers must be kept for the next route. */

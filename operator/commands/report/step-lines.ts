@@ -8,6 +8,7 @@ import { stepChannel, type StepMessage, type StepNotice } from '#proxy/common/co
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { escapeControls } from '#proxy/common/primitives/text/control-characters.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
+import { isCredentialParameter } from '#proxy/common/primitives/text/credential-parameters.ts';
 import { abridged } from '#proxy/common/primitives/text/wording.ts';
 import { escapeComponent } from '#proxy/filters/schemas.ts';
 
@@ -79,7 +80,7 @@ function messageLines(
 ): string[] {
   const withoutCredentials = (text: string): string =>
     maskMembers(text, found).replace(parameter, (all, start: string, name: string, value: string) =>
-      isCredentialName(name) ? start + found(value) : all,
+      isCredentialParameter(name) ? start + found(value) : all,
     );
   const fields = headers
     .filter(([name]) => !routine.test(name))

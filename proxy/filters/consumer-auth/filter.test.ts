@@ -36,6 +36,11 @@ const pipelines = {
     proxy(),
   ],
   refusing: [auth(), { name: 'check', kind: 'Validator', headers: { 'X-Needed': { values: ['yes'] } } }, proxy()],
+  late: [
+    { name: 'check', kind: 'Validator', headers: { 'X-Needed': { values: ['yes'] } } },
+    auth({ keyFrom: [{ query: 'appid' }] }),
+    proxy(),
+  ],
   login: [
     {
       name: 'login',
@@ -174,6 +179,13 @@ it('gives the server and the log neither the key nor a forged name', async () =>
   expect(JSON.parse(other.body)).toMatchObject({ url: '/places/x?a=%2f&b', headers: { cookie: 'c=d' } });
   expect(await world.logged('/places/x')).toMatchObject({ 'easegress.consumer': 'acme', 'url.query': 'a=%2f&b' });
   expect(await preflight('/places')).toMatchObject({ status: 200, body: expect.not.stringContaining('forged') });
+});
+
+it('masks its parameter in the log if an earlier filter refuses the request, on its own routes only', async () => {
+  expect((await send('/late/x?appid=key-of-acme&page=7')).status).toBe(400);
+  expect(await world.logged('/late/x')).toMatchObject({ 'url.query': 'appid=***&page=7' });
+  await send('/gold/x?appid=shop');
+  expect(await world.logged('/gold/x')).toMatchObject({ 'url.query': 'appid=shop' });
 });
 
 it('with `forwardKey`, gives the key to the server, but not to the log', async () => {

@@ -39,6 +39,7 @@ type Result = ResultOf<typeof consumerAuthSchema>;
 const results: Readonly<Record<number, Result>> = { 401: 'unauthorized', 403: 'forbidden', 429: 'rateLimited' };
 
 class ConsumerAuth implements FilterInstance<Result> {
+  readonly credentialParameters: readonly string[];
   private readonly spec: ConsumerAuthSpec;
   private readonly scope: FilterScope;
   private readonly directory: ConsumerDirectory;
@@ -55,6 +56,7 @@ class ConsumerAuth implements FilterInstance<Result> {
     this.scope = scope;
     this.directory = scope.consumers();
     this.places = spec.keyFrom.map(keyPlaceOf);
+    this.credentialParameters = spec.keyFrom.flatMap(({ query }) => query ?? []);
     this.lowerHeader = spec.consumerHeader.toLowerCase();
     this.challenge = spec.keyFrom.find(({ scheme }) => scheme !== undefined)?.scheme ?? 'Bearer';
     this.limits = new PlanLimits(scope, spec.rateLimitHeaders === 'always');

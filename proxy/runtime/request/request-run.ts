@@ -7,6 +7,7 @@
 //   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
 //              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
+import { maskCredentialParameters } from '#proxy/common/primitives/text/credential-parameters.ts';
 import { recordRewrite } from '#proxy/pipeline/rewritten-path.ts';
 import type { RouteStage } from '#proxy/common/contract/logins/later-rules.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
@@ -362,11 +363,20 @@ export class RequestRun implements OpenRequest {
     this.over = true;
     this.ctx?.runDoneHooks();
     if (this.tunnel !== null) listener.tunnels?.remove(this.tunnel);
+    this.maskConfiguredCredentials();
     this.stages.release();
     const record = recordOf(this, sent);
     // A request that was refused before it had a route has no trace yet.
     if (this.trace === undefined) this.trace = listener.tracing?.begin(record.requestHeaders, null) ?? null;
     if (this.trace !== null) listener.tracing?.end(this.trace, record);
     listener.observer.done(record);
+  }
+
+  /** A filter that has read its parameter has removed it from the log, but the flow may have ended before that filter. */
+  private maskConfiguredCredentials(): void {
+    const { ctx } = this;
+    if (ctx === null || !ctx.loggedTarget.includes('?')) return;
+    const names = this.stages.credentialParameters();
+    if (names !== null) ctx.loggedTarget = maskCredentialParameters(ctx.loggedTarget, names);
   }
 }

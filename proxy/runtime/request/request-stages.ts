@@ -126,6 +126,17 @@ export class RequestStages {
     );
   }
 
+  /** The query parameters from which the filters of these pipelines read credentials. Null if there are none. */
+  credentialParameters(): string[] | null {
+    let names: string[] | null = null;
+    const through = [this.listenerFilters?.pipelines.through, this.attached?.through];
+    for (const pipelines of [...through, [this.before, this.main]])
+      for (const pipeline of pipelines ?? noPipelines)
+        for (const { instance } of pipeline?.filters ?? [])
+          if (instance.credentialParameters !== undefined) (names ??= []).push(...instance.credentialParameters);
+    return names;
+  }
+
   release(): void {
     this.before?.release();
     this.main?.release();

@@ -5,6 +5,7 @@ import type { PipelineTrace, TraceStep } from '#proxy/pipeline/trace.ts';
 import type { Operation } from '#proxy/pipeline/request-trace.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { fixed, type FixedText } from '#proxy/common/process/metrics/text-bytes.ts';
+import { maskCredentialParameters } from '#proxy/common/primitives/text/credential-parameters.ts';
 import type { LogLine } from './access-log-line.ts';
 import { loggedCalls, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
@@ -144,7 +145,7 @@ export function writeTags(line: LogLine, record: RequestRecord): void {
   line.value(record.error);
   if (record.errorDetail === '') return;
   line.fixed(texts.colon);
-  line.short(record.errorDetail);
+  line.short(maskCredentialParameters(record.errorDetail));
 }
 
 /** How attributes are written in one format. `names` has the text before each value. */
@@ -183,13 +184,18 @@ const secretParts = ['token', 'secret', 'password', 'api-key', 'apikey', 'sessio
 /** `Name: value, …`; values that may be credentials are left out. */
 export function writeHeaders(line: LogLine, headers: HeaderList | null): void {
   if (headers === null) return;
-  const fields = headers.names.map((name, i) => `${name}: ${isSecret(name) ? '***' : (headers.values[i] as string)}`);
+  const fields = headers.names.map((name, i) => `${name}: ${loggedValue(name, headers.values[i] as string)}`);
   line.short(fields.join(', '), maxHeaders);
 }
 
 /** The values of one header, if there are any. */
 export function writeHeader(line: LogLine, headers: HeaderList | null, lower: string): void {
-  if (headers?.has(lower) === true) line.short(isSecret(lower) ? '***' : headers.getAll(lower).join(', '));
+  if (headers?.has(lower) === true) line.short(loggedValue(lower, headers.getAll(lower).join(', ')));
+}
+
+/** Headers such as `Referer` and `Location` hold URLs. */
+function loggedValue(name: string, value: string): string {
+  return isSecret(name) ? '***' : maskCredentialParameters(value);
 }
 
 function isSecret(name: string): boolean {

@@ -3,6 +3,7 @@
 // joined once.
 
 import { fixed, type FixedText } from '#proxy/common/process/metrics/text-bytes.ts';
+import { maskCredentialParameters } from '#proxy/common/primitives/text/credential-parameters.ts';
 import { type ExtraFields, writeRouteFields } from './access-log-extra-fields.ts';
 import {
   type AttributeStyle,
@@ -113,9 +114,10 @@ function writeMethodAndScheme(line: LogLine, { method, scheme }: RequestRecord):
 }
 
 /** The length limit applies to path and query together. */
-function writeTarget(line: LogLine, target: string): void {
-  const query = target.indexOf('?');
-  if (query === -1 || query >= maxValueLength) return line.short(target);
+function writeTarget(line: LogLine, sent: string): void {
+  const query = sent.indexOf('?');
+  if (query === -1 || query >= maxValueLength) return line.short(sent);
+  const target = maskCredentialParameters(sent);
   line.value(target.slice(0, query));
   line.fixed(before.query);
   line.short(target.slice(query + 1), maxValueLength - query - 1);
@@ -141,7 +143,7 @@ function writeOutcome(line: LogLine, record: RequestRecord): void {
   line.fixed(before.layer);
   line.value(record.errorLayer);
   if (record.errorDetail !== '') line.fixed(before.message);
-  line.short(record.errorDetail);
+  line.short(maskCredentialParameters(record.errorDetail));
   line.fixed(after.text);
 }
 

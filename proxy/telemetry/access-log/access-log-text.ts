@@ -1,5 +1,6 @@
 // Access-log lines in Easegress's format: a text with {{Variables}}, compiled once per format.
 
+import { maskCredentialParameters } from '#proxy/common/primitives/text/credential-parameters.ts';
 import { accessLogLimits, isJsonTemplate, parseTemplate } from '#proxy/common/contract/units/access-log.ts';
 import { fixed } from '#proxy/common/process/metrics/text-bytes.ts';
 import { userAgent, writeSpan, writeTags, writeTime } from './access-log-fields.ts';
@@ -72,7 +73,7 @@ function writeRequestLine(line: LogLine, { method, target, version }: RequestRec
     line.short(method);
     line.fixed(texts.space);
   }
-  line.short(target);
+  line.short(maskCredentialParameters(target));
   if (version === '1.1') return line.fixed(texts.http1);
   line.fixed(texts.space);
   writeProtocol(line, version);

@@ -3,6 +3,7 @@
 import { isPlainVariable, type PlainVariable, type TemplateVariable } from '#proxy/common/contract/units/access-log.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { fixed } from '#proxy/common/process/metrics/text-bytes.ts';
+import { maskCredentialParameters } from '#proxy/common/primitives/text/credential-parameters.ts';
 import {
   userAgent,
   writeDuration,
@@ -29,9 +30,9 @@ const pieces: Readonly<Record<PlainVariable, Piece>> = {
   Method: (line, record) => line.short(record.method),
   Scheme: (line, record) => line.short(record.scheme),
   Host: (line, record) => line.short(record.authority),
-  URI: (line, record) => line.short(record.target),
+  URI: (line, record) => line.short(maskCredentialParameters(record.target)),
   Path: (line, { target }) => line.short(target.slice(0, queryAt(target))),
-  Query: (line, { target }) => line.short(target.slice(queryAt(target) + 1)),
+  Query: (line, { target }) => line.short(maskCredentialParameters(target).slice(queryAt(target) + 1)),
   Proto: (line, record) => writeProtocol(line, record.version),
   UserAgent: (line, record) => line.short(userAgent(record)),
   User: (line, record) => line.short(record.user ?? ''),

@@ -270,6 +270,31 @@ describe('credentials in headers', () => {
   });
 });
 
+describe('credentials in a query', () => {
+  const url = '/a?page=7&access_token=canary';
+  const facts = record({
+    target: url,
+    requestHeaders: HeaderList.of(['Referer', url]),
+    responseHeaders: HeaderList.of(['Location', url]),
+    error: 'FilterFailed',
+    errorDetail: `cannot fetch ${url}`,
+  });
+
+  it.each(['', 'URI', 'Query', 'ReqHeader.Referer', 'ReqHeaders', 'RespHeader.Location', 'Tags'])(
+    'are masked in the variable "%s"',
+    (variable) => {
+      const line = formatText(facts, variable && `{{${variable}}}`);
+      expect(line).toContain('page=7&access_token=***');
+      expect(line).not.toContain('canary');
+    },
+  );
+
+  it('are masked in JSON', () => {
+    expect(JSON.parse(formatJson(facts))).toMatchObject({ 'url.path': '/a', 'url.query': 'page=7&access_token=***' });
+    expect(formatJson(facts)).not.toContain('canary');
+  });
+});
+
 describe('the parts of a line', () => {
   it.each([
     [0, '0us'],
