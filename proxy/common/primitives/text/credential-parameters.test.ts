@@ -9,7 +9,10 @@ describe('maskCredentialParameters', () => {
     ['/a?page=7;token=x', '/a?page=7;token=***'],
     ['/a?access%5Ftoken=x', '/a?access%5Ftoken=***'],
     ['/a?user%5Bpassword%5D=x&token[]=y&user[name]=ada', '/a?user%5Bpassword%5D=***&token[]=***&user[name]=ada'],
-    ['/a?X-Amz-Credential=x&X-Amz-Date=1&X-Amz-Signature=y', '/a?X-Amz-Credential=***&X-Amz-Date=1&X-Amz-Signature=***'],
+    [
+      '/a?X-Amz-Credential=x&X-Amz-Date=1&X-Amz-Signature=y',
+      '/a?X-Amz-Credential=***&X-Amz-Date=1&X-Amz-Signature=***',
+    ],
     ['/a?sv=2024&sig=x%3D', '/a?sv=2024&sig=***'],
     ['/callback?code=x&state=s', '/callback?code=***&state=s'],
     ['/login?rd=/a?token=x&b=1', '/login?rd=/a?token=***&b=1'],
