@@ -136,7 +136,7 @@
 {{- if ((.Values.mqtt).persistence).enabled -}}
 {{- if not .Values.mqtt.enabled -}}
 {{- include "easegress.refuse" "mqtt.persistence.enabled is set, but MQTTProxies are not read; set mqtt.enabled=true" -}}
-{{- else if or (gt (int $proxy.replicaCount) 1) (include "easegress.autoscaled" .) (ne (include "easegress.proxyKind" .) "Deployment") -}}
+{{- else if include "easegress.severalProxies" . -}}
 {{- include "easegress.refuse" (printf "mqtt.persistence is for one proxy; set proxy.replicaCount=1, proxy.kind=Deployment and proxy.autoscaling.%s=false, or give the MQTTProxies store.redis instead" $autoscaler) -}}
 {{- end -}}
 {{- end -}}

@@ -7,6 +7,11 @@
 {{- end -}}
 {{- end -}}
 
+{{- /* Whether more than one proxy can run, apart from a rollout. */ -}}
+{{- define "easegress.severalProxies" -}}
+{{- if or (gt (int .Values.proxy.replicaCount) 1) (include "easegress.autoscaled" .) (ne (include "easegress.proxyKind" .) "Deployment") -}}true{{- end -}}
+{{- end -}}
+
 {{- /* This label marks a Deployment whose Helm revision omits `replicas`, because a template cannot read the previous
 revision. An annotation would not do, since `kubectl rollout undo` restores old annotations. */ -}}
 {{- define "easegress.autoscaledLabel" -}}

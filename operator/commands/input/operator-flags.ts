@@ -65,6 +65,7 @@ export const takenFlags = [
   '--knative-public-host',
   '--mesh',
   '--mqtt',
+  '--mqtt-one-proxy',
   '--mqtt-volume',
   '--namespace',
   '--nginx-class',

@@ -15,7 +15,7 @@ import { pathBackends } from '#operator/compile/hooks.ts';
 import { precedenceText, precedenceOf } from '#operator/compile/routes/hosts.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import { optionalAddress } from '#proxy/common/process/optional-address.ts';
-import { mqttBackend, mqttProxyCell, mqttVolumeInput } from './compile/mqtt-proxy.ts';
+import { mqttBackend, mqttProxyCell, mqttVolumeInput, oneProxyInput } from './compile/mqtt-proxy.ts';
 import type { Extension, FlagFault, Settings } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -26,6 +26,7 @@ import { configMapsIn, certificateReferences } from '#operator/resources/referen
 
 const mqttFields = {
   mqtt: offFlag.describe("read the cluster's MQTTProxies; those in files are always read"),
+  mqttOneProxy: offFlag.describe('the cluster has one proxy, so MQTTProxies may use `brokerMode` without a store'),
   mqttVolume: offFlag.describe(
     'the cluster has one proxy with a persistent volume, so MQTTProxies may use `store.sqlite`',
   ),
@@ -53,6 +54,7 @@ declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
     /** Whether a cluster's MQTTProxies are watched. */
     readonly mqtt?: boolean;
+    readonly mqttOneProxy?: boolean;
     readonly mqttVolume?: boolean;
   }
 }
@@ -78,10 +80,17 @@ export const mqtt: Extension = {
   rbac: [readerOf(kind), statusWriterOf(kind, 'MQTTProxies get no conditions')],
   flags: { commands: mqttFields, operator: mqttApiFields },
   checkFlags: mqttApiFault,
-  options: (settings) => ({ mqtt: settings.mqtt, mqttVolume: settings.mqttVolume }),
+  options: (settings) => ({
+    mqtt: settings.mqtt,
+    mqttOneProxy: settings.mqttOneProxy,
+    mqttVolume: settings.mqttVolume,
+  }),
   compile: {
     outputs: { MQTTProxy: mqttProxyCell },
-    start: (graph, { mqttVolume = false }) => graph.set(mqttVolumeInput, '', mqttVolume),
+    start(graph, { mqttOneProxy = false, mqttVolume = false }) {
+      graph.set(oneProxyInput, '', mqttOneProxy || mqttVolume);
+      graph.set(mqttVolumeInput, '', mqttVolume);
+    },
     claims(object, { add, source }) {
       if (object.kind !== 'MQTTProxy' || object.spec.port === undefined) return;
       const member = precedenceText(precedenceOf(source, object.createdAt));
@@ -111,11 +120,12 @@ const message =
   'several proxies run this broker without a common store, so clients of one proxy get no messages from the others; set `store.redis`, or run one proxy';
 
 // The status of an MQTTProxy beyond its findings and acks: whether its broker serves clients, and whether it runs on
-// several proxies without a common store. Only status knows the number of proxies.
+// several proxies without a common store. Compile refuses that in a cluster, but cannot know how many proxies
+// connect to an operator with a folder of manifests, or were added by hand.
 class BrokerIndex implements KindStatus {
   readonly kinds = ['MQTTProxy'];
   /** The state of each broker, by the name of its unit. */
-  private readonly states = new Map<string, 'suspended' | 'local' | 'shared'>();
+  private readonly states = new Map<string, 'suspended' | 'local' | 'other'>();
 
   take({ delta }: StatusChange): Iterable<string> {
     const { upserts = [], removes = [] } = delta ?? {};
@@ -123,7 +133,8 @@ class BrokerIndex implements KindStatus {
     for (const { unit } of upserts) {
       if (unit.kind !== 'broker') continue;
       const { service } = unit.content;
-      this.states.set(unit.name, service === null ? 'suspended' : service.redis === undefined ? 'local' : 'shared');
+      const isLocal = service?.brokerMode === true && service.redis === undefined;
+      this.states.set(unit.name, service === null ? 'suspended' : isLocal ? 'local' : 'other');
     }
     return [];
   }

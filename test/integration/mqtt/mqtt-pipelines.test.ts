@@ -219,3 +219,26 @@ describe('pipelines for packets', () => {
     await client.publishAsync('a', 'late', { qos: 1 });
   });
 });
+
+it.each([
+  ['refuses messages that nothing would get', {}, 'refused'],
+  ['acknowledges them with `brokerMode: false`', { brokerMode: false }, 'acknowledged'],
+  ['acknowledges a message without subscribers', { brokerMode: true }, 'acknowledged'],
+])('%s', async (_, spec, expected) => {
+  const port = await reservePort();
+  const devices = object('MQTTProxy', 'devices', { address: '127.0.0.1', port, anonymous: true, ...spec });
+  await using _world = await startWorld({ manifests: { 'devices.yaml': manifest(devices) } });
+  const outcomes = [];
+  for (const protocolVersion of [4, 5] as const) {
+    const device = await connectAsync(`mqtt://127.0.0.1:${port}`, { protocolVersion, reconnectPeriod: 0 });
+    await device.subscribeAsync('commands');
+    // MQTT 3 has no negative acknowledgement, so the broker closes the connection.
+    const outcome = new Promise((resolve) => {
+      device.once('close', () => resolve('refused'));
+      device.publish('readings', '21', { qos: 1 }, (error) => resolve(error ? 'refused' : 'acknowledged'));
+    });
+    outcomes.push(await outcome);
+    await device.endAsync(true);
+  }
+  expect(outcomes).toEqual([expected, expected]);
+});

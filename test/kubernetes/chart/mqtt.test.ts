@@ -18,6 +18,15 @@ describe('MQTT', () => {
     }
   });
 
+  it.each([
+    [{ replicaCount: 1 }, true],
+    [{}, false],
+    [{ replicaCount: 1, autoscaling: { enabled: true } }, false],
+    [{ replicaCount: 1, kind: 'DaemonSet' }, false],
+  ])('tells the operator whether %j is one proxy', async (proxy, isOne) => {
+    expect((await renderText({ mqtt: { enabled: true }, proxy })).includes('--mqtt-one-proxy=true')).toBe(isOne);
+  });
+
   it('is left out of the role edit with strict tenancy, as are registries', async () => {
     const values = { mqtt: { enabled: true }, registries: { enabled: true } };
     const editable = async (tenancy: string) =>

@@ -24,7 +24,7 @@ beforeAll(async () => {
   ];
   const values = [
     '--set',
-    'mqtt.enabled=true,mqttApi.enabled=true',
+    'mqtt.enabled=true,mqttApi.enabled=true,proxy.replicaCount=1',
     '--set-json',
     `proxy.ports=${JSON.stringify(ports)}`,
   ];
@@ -71,11 +71,11 @@ it('delivers the messages of a client and of a service through the Services', as
   await expect.poll(() => [...received]).toEqual(['21.5', 'on']);
 });
 
-it('reports in its status that the proxies have no shared store', async () => {
+it('serves a broker without a store, because the chart runs one proxy', async () => {
   const flags = ['--kubeconfig', inject('cluster').kubeconfig, '-n', space.name];
   await vi.waitFor(async () => {
     const { out } = await runCommand(statusCommand, flags);
     expect(out).toMatch(/MQTTProxy +\S+\/devices +True +True +True/);
-    expect(out).toContain('without a common store');
+    expect(out).not.toContain('common store');
   }, pollOptions);
 });

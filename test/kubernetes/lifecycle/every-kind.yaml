@@ -89,7 +89,7 @@ spec: { email: admin@shop.test, directoryURL: 'https://app.shop.svc/dir' }
 apiVersion: easegress.megaease.com/v1alpha1
 kind: MQTTProxy
 metadata: { name: devices }
-spec: { port: 1883, anonymous: true, brokerMode: true }
+spec: { port: 1883, anonymous: true, brokerMode: false }
 ---
 apiVersion: easegress.megaease.com/v1alpha1
 kind: WAFController

@@ -212,7 +212,7 @@ spec:
                   description: If the password is a JSON Web Token, this claim of it replaces the user name.
                 brokerMode:
                   type: boolean
-                  description: Delivers the messages of clients to subscribers. Otherwise only pipelines get them.
+                  description: With `true`, the messages of clients reach subscribers. With `false`, only a pipeline for Publish gets them. Without this field and such a pipeline, they are refused.
                 rules:
                   maxItems: 5
                   type: array

@@ -156,6 +156,9 @@ spec:
             {{- end }}
             {{- if (.Values.mqtt).enabled }}
             - --mqtt=true
+            {{- if not (include "easegress.severalProxies" .) }}
+            - --mqtt-one-proxy=true
+            {{- end }}
             {{- end }}
             {{- if ((.Values.mqtt).persistence).enabled }}
             - --mqtt-volume=true

@@ -25,12 +25,12 @@ function compiled(objects: readonly RawObject[], options?: TestOptions) {
   };
 }
 
-function cluster(): TestOptions {
+function cluster(mqttOneProxy = true): TestOptions {
   const read = readFleetPorts(
     '[{"name":"http","port":80},{"name":"mqtt","port":1883,"bindPort":11883,"mqttNamespace":"iot"}]',
   );
   if ('faults' in read) throw new Error(read.faults.join());
-  return { portMode: 'fleet', fleet: { ports: read.ports, defaultCertificate: null, selfMade: false } };
+  return { portMode: 'fleet', mqttOneProxy, fleet: { ports: read.ports, defaultCertificate: null, selfMade: false } };
 }
 
 it.each([
@@ -150,6 +150,16 @@ describe('an MQTTProxy', () => {
       service: may ? { sqlite: true } : null,
     });
     expect(findings).toEqual(may ? [] : ['a MQTTVolumeMissing spec.store.sqlite']);
+  });
+
+  it.each([
+    ['refuses a broker without a store', {}, ['a MQTTStoreRequired spec.brokerMode']],
+    ['serves a broker with Redis', { store: { redis: { address: 'valkey.iot.svc:6379' } } }, []],
+    ['serves a broker whose clients do not talk to each other', { brokerMode: false }, []],
+  ])('with several proxies, %s', (_, spec, expected) => {
+    const { units, findings } = compiled([broker('iot/a', spec)], cluster(false));
+    const isServed = units.some((unit) => unit.kind === 'broker' && unit.content.service !== null);
+    expect({ findings, isServed }).toEqual({ findings: expected, isServed: expected.length === 0 });
   });
 
   it('is ignored if it has another class', () => {

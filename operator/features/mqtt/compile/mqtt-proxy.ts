@@ -7,7 +7,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { pemField } from '#operator/compile/pem-field.ts';
-import { type MqttProxySpec, storeAddress } from '../resources/mqtt-proxy.ts';
+import { type MqttProxySpec, refusesMessages, storeAddress } from '../resources/mqtt-proxy.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { type CellKind, type Reader, levels, type InputKind } from '#operator/compile/engine/graph.ts';
@@ -26,6 +26,9 @@ import { filtersOf } from '#operator/compile/routes/route-checks.ts';
 
 /** Whether the cluster has one proxy, with a persistent volume for SQLite stores. Key: ``. */
 export const mqttVolumeInput: InputKind<boolean> = { name: 'mqtt-volume', level: 0, absent: false };
+
+/** Whether the cluster never has more than one proxy, except during a rollout. Key: ``. */
+export const oneProxyInput: InputKind<boolean> = { name: 'mqtt-one-proxy', level: 0, absent: false };
 
 /** Key: the object key. */
 export const mqttProxyCell: CellKind<Output> = {
@@ -79,7 +82,8 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
     ...files,
     ...(spec.usernameFromCertificate === true && { usernameFromCertificate: true }),
     anonymous: spec.anonymous,
-    brokerMode: spec.brokerMode,
+    brokerMode: spec.brokerMode === true,
+    ...(refusesMessages(spec) && { refusesMessages: true }),
     ...(spec.usernameClaim !== undefined && { usernameClaim: spec.usernameClaim }),
     ...(sessions.takeover === 'sameUser' && { protectsSessions: true }),
     ...(spec.whenForbidden === 'disconnect' && { closesOnForbidden: true }),
@@ -125,7 +129,7 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
   }
   if (files === null) return null;
   if (spec.store?.sqlite !== undefined) return hasVolume(read, origin, found) ? { ...service, sqlite: true } : null;
-  if (spec.store?.redis === undefined) return service;
+  if (spec.store?.redis === undefined) return service.brokerMode && isSplit(read, origin, found) ? null : service;
   const redis = redisOf(read, spec.store.redis, origin, found);
   return redis === null ? null : { ...service, redis };
 }
@@ -137,6 +141,15 @@ function hasVolume(read: Reader, origin: Origin, found: Diagnostic[]): boolean {
     '`sqlite` needs exactly one proxy with a persistent volume; set `mqtt.persistence.enabled: true` and `proxy.replicaCount: 1` in the values of the chart, or use `store.redis`';
   found.push(diagnostic('MQTTVolumeMissing', origin, 'spec.store.sqlite', message));
   return false;
+}
+
+/** Connected proxies are not counted, because a single proxy has a successor beside it during each rollout. */
+function isSplit(read: Reader, origin: Origin, found: Diagnostic[]): boolean {
+  if (read.get(fleetInput, '') === null || read.get(oneProxyInput, '')) return false;
+  const message =
+    'the cluster can run several proxies, and without a common store a message would only reach the subscribers of one; set `store.redis`, or set `proxy.replicaCount: 1` for a Deployment without autoscaling in the values of the chart';
+  found.push(diagnostic('MQTTStoreRequired', origin, 'spec.brokerMode', message));
+  return true;
 }
 
 type Redis = NonNullable<BrokerService['redis']>;

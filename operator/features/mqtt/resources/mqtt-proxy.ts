@@ -154,9 +154,9 @@ export const mqttProxySchema = z.strictObject({
     .meta(protects)
     .optional()
     .meta(dottedName),
-  brokerMode: flag('Delivers the messages of clients to subscribers. Otherwise only pipelines get them.').default(
-    false,
-  ),
+  brokerMode: flag(
+    'With `true`, the messages of clients reach subscribers. With `false`, only a pipeline for Publish gets them. Without this field and such a pipeline, they are refused.',
+  ).optional(),
   rules: list(ruleSchema, packetTypes.length, 'Pipelines for packets, at most one for each type.')
     .meta(protects)
     .default([]),
@@ -234,3 +234,8 @@ export const mqttProxyKind = {
   fromEasegress,
   columns: [{ name: 'Listener', type: 'integer', jsonPath: '.spec.port' }],
 } as const satisfies ResourceKind;
+
+/** Nothing would get the messages of clients, and the object does not say that this is intended. */
+export function refusesMessages({ brokerMode, rules }: MqttProxySpec): boolean {
+  return brokerMode === undefined && !rules.some(({ when }) => when.packetType === 'Publish');
+}

@@ -3,7 +3,7 @@
 
 import { isError, type Finding, type Reading } from '#operator/resources/validation/finding.ts';
 import { addressFindings } from '#operator/resources/http-server/listen-address.ts';
-import { mqttProxySchema, type MqttProxyFields, type MqttProxySpec } from './mqtt-proxy.ts';
+import { mqttProxySchema, type MqttProxyFields, type MqttProxySpec, refusesMessages } from './mqtt-proxy.ts';
 import { type CertificateReading, readCertificates } from '#operator/resources/http-server/read-certificates.ts';
 import { readFields } from '#operator/resources/validation/read-fields.ts';
 
@@ -21,7 +21,7 @@ export function readMqttProxy(raw: Readonly<Record<string, unknown>>): Reading<M
   const { certificates, unusable, clientCa, clientCrl, refused, findings: ofTls } = tlsOf(fields);
   if (refused) return { value: null, findings: [...first, ...ofTls] };
   const value = { ...fields, certificates, unusableCertificates: unusable, clientCa, clientCrl };
-  return { value, findings: [...first, ...ofTls, ...addressFindings(fields.address), ...warnings(value, raw)] };
+  return { value, findings: [...first, ...ofTls, ...addressFindings(fields.address), ...warnings(value)] };
 }
 
 function portFaults(fields: MqttProxyFields, raw: Readonly<Record<string, unknown>>): Finding[] {
@@ -113,7 +113,7 @@ function tlsOf({ useTLS, certificate, certificateRefs, caCertBase64, tls }: Mqtt
   return { ...reading, findings };
 }
 
-function warnings(spec: MqttProxySpec, raw: Readonly<Record<string, unknown>>): Finding[] {
+function warnings(spec: MqttProxySpec): Finding[] {
   const has = (type: string): boolean => spec.rules.some(({ when }) => when.packetType === type);
   const found: Finding[] = [];
   if (!spec.anonymous && !has('Connect') && spec.clientCa === '' && spec.passwordFile === undefined) {
@@ -121,9 +121,9 @@ function warnings(spec: MqttProxySpec, raw: Readonly<Record<string, unknown>>): 
       'every client is refused; add a rule with a pipeline for Connect, set `passwordFile` or `caCertBase64`, or admit everybody with `anonymous: true`';
     found.push({ code: 'MQTTAdmitsNobody', path: ['spec'], message });
   }
-  if (typeof raw['brokerMode'] !== 'boolean' && !has('Publish')) {
+  if (refusesMessages(spec)) {
     const message =
-      'the messages of clients are discarded; deliver them to subscribers with `brokerMode: true`, or add a rule for Publish';
+      'the messages of clients are refused, because nothing would get them; deliver them to subscribers with `brokerMode: true`, or add a rule for Publish';
     found.push({ code: 'MQTTMessagesUnused', path: ['spec'], message });
   }
   return found;

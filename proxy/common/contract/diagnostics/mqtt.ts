@@ -44,8 +44,9 @@ export const mqttDiagnostics = {
   },
   MQTTMessagesUnused: {
     severity: 'warning',
-    title: 'Messages of MQTT clients go nowhere',
-    cause: 'An MQTTProxy neither delivers the messages of its clients to subscribers nor passes them to a pipeline.',
+    title: 'Messages of MQTT clients are refused',
+    cause:
+      'An MQTTProxy neither delivers the messages of its clients to subscribers nor passes them to a pipeline, so it refuses them.',
     remedy:
       'Set `brokerMode: true`, or add a rule for `Publish`. If clients only receive messages, set `brokerMode: false`.',
   },
@@ -53,8 +54,16 @@ export const mqttDiagnostics = {
     severity: 'warning',
     title: 'Proxies do not share an MQTT broker',
     cause:
-      'An MQTTProxy without `store.redis` runs on several proxies. Each has its own sessions, subscribers and retained messages.',
+      'Several proxies were started by hand, and run an MQTTProxy with `brokerMode` but without `store.redis`. Each has its own sessions, subscribers and retained messages.',
     remedy: 'Set `store.redis`, or run one proxy.',
+  },
+  MQTTStoreRequired: {
+    severity: 'error',
+    isTransient: false,
+    title: 'An MQTT broker on several proxies needs a store',
+    cause:
+      'An MQTTProxy has `brokerMode: true` and no `store.redis`, and the chart can run several proxies. A message would only reach the subscribers of one proxy, so the broker refuses all clients.',
+    remedy: 'Set `store.redis`, or set `proxy.replicaCount: 1` in the chart, for a Deployment without autoscaling.',
   },
   MQTTVolumeMissing: {
     severity: 'error',

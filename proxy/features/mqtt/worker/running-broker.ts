@@ -189,11 +189,12 @@ export class RunningBroker {
     );
   }
 
-  private hooksOf({ pipelines, acl }: PreparedService): PacketHooks {
+  private hooksOf({ pipelines, acl, refusesMessages }: PreparedService): PacketHooks {
     const { object, deps } = this;
     const slots = Object.fromEntries(Object.entries(pipelines).map(([type, unit]) => [type, deps.slot(unit)]));
     const hooks = packetHooks(slots, (fields, message) => deps.log.warn({ object, ...fields }, message), deps.observer);
-    return acl?.guard(hooks) ?? hooks;
+    const own = refusesMessages === true ? { ...hooks, publish: unavailable } : hooks;
+    return acl?.guard(own) ?? own;
   }
 
   private failed(err: unknown): void {
