@@ -16,7 +16,9 @@ export interface OtelVariables {
   readonly defaults: Environment;
   /** Attributes of the service, for spans and log records. */
   readonly resource: Readonly<Record<string, string>>;
-  /** Names of variables that are set but have no effect. */
+  /** The sampler is not one of those that follow the client's decision. */
+  readonly ignoresParent?: boolean;
+  /** Variables that are set but have no effect, and `NAME=VALUE` for such a part of a variable. */
   readonly unused: readonly string[];
   /** Why a requested export is disabled. */
   readonly mistakes: readonly string[];
@@ -38,7 +40,8 @@ export function readOtelVariables(
     return name === undefined ? null : { name, value: env[name]?.trim() ?? '' };
   };
   const mistakes: string[] = [];
-  if (take('SDK_DISABLED')?.value.toLowerCase() === 'true') return { defaults: {}, resource: {}, unused: [], mistakes };
+  if (isTrue(take('SDK_DISABLED'), unused))
+    return { defaults: {}, resource: {}, unused: [], mistakes };
   const unlessMistaken = (read: () => Environment): Environment => {
     try {
       return read();
@@ -49,9 +52,7 @@ export function readOtelVariables(
     }
   };
   const exports = (signal: string): boolean => {
-    const exporters = env[`OTEL_${signal}_EXPORTER`]?.toLowerCase().replaceAll(' ', '').split(',') ?? [];
-    if (exporters.includes('otlp') || exporters.includes('none')) take(`${signal}_EXPORTER`);
-    return exporters.includes('otlp');
+    return knownEntries(take(`${signal}_EXPORTER`), ['otlp', 'none'], unused).includes('otlp');
   };
   const resource = resourceOf(take, unused);
   const defaults = {
@@ -59,9 +60,22 @@ export function readOtelVariables(
     ...(configured.tracingEndpoint === '' && exports('TRACES')
       ? unlessMistaken(() => tracingDefaults(take, unused))
       : {}),
-    ...(configured.accessLogOtlp === '' && exports('LOGS') ? unlessMistaken(() => logDefaults(take)) : {}),
+    ...(configured.accessLogOtlp === '' && exports('LOGS') ? unlessMistaken(() => logDefaults(take, unused)) : {}),
   };
-  return { defaults, resource, unused: [...unused].toSorted(), mistakes };
+  const sampler = 'EASEGRESS_TRACING_ENDPOINT' in defaults ? take('TRACES_SAMPLER') : null;
+  const ignoresParent = sampler !== null && !/^parentbased_/i.test(sampler.value);
+  return { defaults, resource, ignoresParent, unused: [...unused].toSorted(), mistakes };
+}
+
+function isTrue(variable: ReturnType<Take>, unused: Set<string>): boolean {
+  return knownEntries(variable, ['true', 'false'], unused).includes('true');
+}
+
+/** The entries of a comma-separated list, in lower case. Those that are not `known` are added to `unused` instead. */
+function knownEntries(variable: ReturnType<Take>, known: readonly string[], unused: Set<string>): string[] {
+  const entries = variable?.value.toLowerCase().replaceAll(' ', '').split(',') ?? [];
+  for (const entry of entries) if (entry !== '' && !known.includes(entry)) unused.add(`${variable?.name}=${entry}`);
+  return entries.filter((entry) => known.includes(entry));
 }
 
 function resourceOf(take: Take, unused: Set<string>): Record<string, string> {
@@ -84,22 +98,22 @@ const headerFormats = new Map([
 ]);
 
 function tracingDefaults(take: Take, unused: Set<string>): Environment {
-  const { url, protocol, headers, caFile } = collectorOf(take, 'TRACES');
-  const propagators = take('PROPAGATORS')?.value.toLowerCase().split(',');
-  const format = propagators?.map((name) => headerFormats.get(name.trim())).find((one) => one !== undefined);
-  if (propagators !== undefined && format === undefined) unused.add('OTEL_PROPAGATORS');
+  const { url, protocol, headers, caFile } = collectorOf(take, 'TRACES', unused);
+  // Baggage needs no work, because it is passed on like any other header.
+  const propagators = knownEntries(take('PROPAGATORS'), [...headerFormats.keys(), 'baggage', 'none'], unused);
+  const formats = propagators.flatMap((name) => headerFormats.get(name) ?? []);
   return {
     EASEGRESS_TRACING_ENDPOINT: url,
     EASEGRESS_TRACING_PROTOCOL: protocol,
     EASEGRESS_TRACING_HEADERS: headers,
     EASEGRESS_TRACING_CA_FILE: caFile,
-    EASEGRESS_TRACING_SAMPLE_RATE: sampleRateOf(take),
-    EASEGRESS_TRACING_HEADER_FORMAT: format,
+    EASEGRESS_TRACING_SAMPLE_RATE: sampleRateOf(take, unused),
+    EASEGRESS_TRACING_HEADER_FORMAT: propagators.length === 0 ? undefined : formats.join() || 'none',
   };
 }
 
-function logDefaults(take: Take): Environment {
-  const { url, protocol, headers, caFile } = collectorOf(take, 'LOGS');
+function logDefaults(take: Take, unused: Set<string>): Environment {
+  const { url, protocol, headers, caFile } = collectorOf(take, 'LOGS', unused);
   return {
     EASEGRESS_ACCESS_LOG_OTLP: url,
     EASEGRESS_ACCESS_LOG_OTLP_PROTOCOL: protocol,
@@ -109,11 +123,11 @@ function logDefaults(take: Take): Environment {
 }
 
 /** Messages quote neither the endpoint nor the headers, which may hold a key. */
-function collectorOf(take: Take, signal: 'TRACES' | 'LOGS') {
+function collectorOf(take: Take, signal: 'TRACES' | 'LOGS', unused: Set<string>) {
   const option = (name: string) => take(`EXPORTER_OTLP_${signal}_${name}`, `EXPORTER_OTLP_${name}`);
   const endpoint = option('ENDPOINT');
   if (endpoint === null) throw new SettingsError(`OTEL_${signal}_EXPORTER needs OTEL_EXPORTER_OTLP_ENDPOINT`);
-  const href = collectorUrl(endpoint.value, option('INSECURE')?.value.toLowerCase() === 'true');
+  const href = collectorUrl(endpoint.value, isTrue(option('INSECURE'), unused));
   if (href === null) throw new SettingsError(`${endpoint.name}: expected an http or https URL without a user name`);
   const url = new URL(href);
   const configured = option('PROTOCOL');
@@ -133,16 +147,22 @@ function collectorOf(take: Take, signal: 'TRACES' | 'LOGS') {
   return { url: url.href, protocol, headers: headers?.value, caFile: certificate?.value };
 }
 
-function sampleRateOf(take: Take): string | undefined {
+function sampleRateOf(take: Take, unused: Set<string>): string | undefined {
   const sampler = take('TRACES_SAMPLER')?.value;
   if (sampler === undefined) return undefined;
   const kind = sampler.toLowerCase().replace(/^parentbased_/, '');
   if (kind === 'always_on' || kind === 'always_off') return kind === 'always_on' ? '1' : '0';
-  if (kind !== 'traceidratio') {
-    const expected = 'parentbased_traceidratio, parentbased_always_on or parentbased_always_off';
+  if (kind !== 'traceidratio' && kind !== 'jaeger_remote') {
+    const expected = 'traceidratio, always_on or always_off, each with or without parentbased_';
     throw new SettingsError(`OTEL_TRACES_SAMPLER: ${JSON.stringify(sampler)} is not supported; expected ${expected}`);
   }
-  const rate = take('TRACES_SAMPLER_ARG')?.value ?? '1';
+  const argument = take('TRACES_SAMPLER_ARG')?.value;
+  let rate = argument ?? '1';
+  if (kind === 'jaeger_remote') {
+    // No strategies are fetched. This is the rate that the sampler keeps while it cannot reach its server.
+    rate = /(?:^|,)\s*initialSamplingRate=([^,]+)/.exec(argument ?? '')?.[1] ?? '0.001';
+    unused.add(`OTEL_TRACES_SAMPLER=${sampler}`);
+  }
   if (Number(rate) >= 0 && Number(rate) <= 1) return rate;
   throw new SettingsError(
     `OTEL_TRACES_SAMPLER_ARG: ${JSON.stringify(rate)} is invalid; expected a fraction from 0 to 1`,

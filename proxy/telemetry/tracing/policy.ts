@@ -31,7 +31,11 @@ export interface Policy {
   readonly service: Service;
   readonly destinations: readonly Destination[];
   readonly sampleRate: number;
-  readonly format: number;
+  readonly ignoresParent: boolean;
+  /** Sum of `formatBits`. */
+  readonly formats: number;
+  /** The format that counts if a request has several. */
+  readonly preferredFormat: number;
   readonly trustIncoming: boolean;
   /** Milliseconds; infinite if no request is kept for being slow. */
   readonly keepSlowerThan: number;
@@ -45,6 +49,8 @@ export function policyOf(own: TracingContent, proxy: ProxyTracing): Policy {
     ? proxy
     : own;
   const { serviceName = 'easegress', keepSlowerThan = 0 } = configured;
+  const { headerFormats = ['trace-context'] } = proxy;
+  const bits = (own.headerFormat === undefined ? headerFormats : [own.headerFormat]).map((name) => formatBits[name]);
   return {
     service: {
       name: serviceName,
@@ -60,7 +66,9 @@ export function policyOf(own: TracingContent, proxy: ProxyTracing): Policy {
       return { key: JSON.stringify([collector, limits, isOfProxy]), collector, limits, isOfProxy };
     }),
     sampleRate: (isOfProxy ? configured : own).sampleRate ?? 1,
-    format: formatBits[configured.headerFormat ?? 'trace-context'],
+    ignoresParent: isOfProxy && proxy.ignoresParent === true,
+    formats: bits.reduce((sum, bit) => sum | bit, 0),
+    preferredFormat: bits.at(-1) ?? 0,
     trustIncoming: configured.trustIncoming ?? true,
     keepSlowerThan: keepSlowerThan === 0 ? Number.POSITIVE_INFINITY : keepSlowerThan,
     keepFailed: configured.keepFailed ?? false,

@@ -42,16 +42,19 @@ export const tracingFlags = z.strictObject({
   tracingKeepFailed: switchField.prefault('false').describe('also export failed requests that were not sampled'),
   tracingServiceName: z.string().min(1, 'a name').prefault('easegress').describe('name of the gateway in traces'),
   tracingAttributes: z.string().default('').describe('attributes of the service as name=value, comma-separated'),
-  tracingHeaderFormat: oneOf(...headerFormats)
+  tracingHeaderFormat: z
+    .string()
+    .transform((text) => (text === 'none' ? [] : text.split(',')))
+    .pipe(z.array(oneOf(...headerFormats)))
     .prefault('trace-context')
-    .describe('headers that pass a trace on to servers: trace-context, b3 or b3-multi'),
+    .describe('headers that pass a trace on to servers: trace-context, b3 or b3-multi, comma-separated, or none'),
   tracingTrustIncoming: switchField
     .prefault('true')
     .describe('continue the traces of clients and follow their sampling decision; false: always start a new trace'),
 });
 
 type TracingFlags = z.infer<typeof tracingFlags> & {
-  readonly otel?: { readonly resource: Readonly<Record<string, string>> };
+  readonly otel?: { readonly resource: Readonly<Record<string, string>>; readonly ignoresParent?: boolean };
 };
 
 /** Throws a SettingsError that does not quote the endpoint or the headers, which may hold a key. */
@@ -67,7 +70,8 @@ export function proxyTracingOf(flags: TracingFlags, instance: string): ProxyTrac
       ...Object.fromEntries(pairsOf(flags.tracingAttributes, '--tracing-attributes')),
     },
     sampleRate: flags.tracingSampleRate,
-    headerFormat: flags.tracingHeaderFormat,
+    headerFormats: flags.tracingHeaderFormat,
+    ignoresParent: flags.otel?.ignoresParent ?? false,
     trustIncoming: flags.tracingTrustIncoming,
     keepSlowerThan: flags.tracingKeepSlowerThan,
     keepFailed: flags.tracingKeepFailed,

@@ -25,24 +25,25 @@ export class TracedRequest implements RequestTrace {
   readonly mayBeKept: boolean;
   attempts: Attempt[] | null = null;
   private readonly headers: HeaderList;
-  /** The configured format plus those that the client used, so that no header still names the client's span. */
+  /** The configured formats plus those that the client used, so that no header still names the client's span. */
   private readonly formats: number;
 
   /** Changes the client's headers immediately, so that filters see and forward the gateway's span. */
   constructor(policy: Policy, path: CompiledPath | null, headers: HeaderList) {
-    const present = formatsIn(headers);
     const isTrusted = path?.tracing?.trustIncoming ?? policy.trustIncoming;
-    const incoming = present !== 0 && isTrusted ? takeIncoming(headers, present, policy.format) : null;
+    const present = policy.formats === 0 && isTrusted ? 0 : formatsIn(headers);
+    const incoming = present !== 0 && isTrusted ? takeIncoming(headers, present, policy.preferredFormat) : null;
     this.policy = policy;
     this.path = path;
     this.headers = headers;
-    this.formats = policy.format | present;
+    this.formats = policy.formats | present;
     this.parentId = incoming?.parentId ?? '';
-    this.isSampled = incoming?.sampled ?? Math.random() < policy.sampleRate;
-    const fresh = newTraceparent(this.isSampled);
+    const decision = policy.ignoresParent ? null : (incoming?.sampled ?? Math.random() < policy.sampleRate);
+    const fresh = newTraceparent(decision ?? true);
     this.traceId = incoming === null || incoming.traceId === '' ? traceIdIn(fresh) : incoming.traceId;
     this.spanId = spanIdIn(fresh);
-    this.isDebug = incoming?.debug === true;
+    this.isSampled = decision ?? isInSample(this.traceId, policy.sampleRate);
+    this.isDebug = incoming?.debug === true && this.isSampled;
     this.isRandom = incoming?.random === true;
     this.mayBeKept = this.isSampled || policy.keepFailed || policy.keepSlowerThan !== Number.POSITIVE_INFINITY;
     if (present !== 0) {
@@ -69,4 +70,9 @@ export class TracedRequest implements RequestTrace {
     this.attempts ??= [];
     if (this.attempts.length < maxAttemptSpans) this.attempts.push(attempt);
   }
+}
+
+/** All proxies decide alike on a trace. Trace Context makes the last 14 digits random, of which a double holds 13. */
+function isInSample(traceId: string, rate: number): boolean {
+  return Number.parseInt(traceId.slice(-14, -1), 16) / 2 ** 52 >= 1 - rate;
 }

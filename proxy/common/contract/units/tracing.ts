@@ -36,7 +36,11 @@ export const tracingContent = z.strictObject({
 export type TracingContent = z.infer<typeof tracingContent>;
 
 /** The settings from a proxy's flags. */
-export interface ProxyTracing extends TracingContent {
+export interface ProxyTracing extends Omit<TracingContent, 'headerFormat'> {
+  /** If a request has several of them, the last one counts. With an empty list, traces are not passed on. */
+  readonly headerFormats?: readonly HeaderFormat[];
+  /** The trace ID decides on sampling, whatever the client has decided. */
+  readonly ignoresParent?: boolean;
   /** If false, only owners and paths that opt in are traced. */
   readonly tracesAll: boolean;
   /** Name of the proxy. */
