@@ -23,6 +23,8 @@ export interface Attempt extends AttemptSpan {
     /** Name of the unit. */
     readonly upstream: string;
     readonly title: string;
+    /** Name of the pool's endpoints unit, if it has one. */
+    readonly endpoints?: string | null | undefined;
     readonly endpoint: string;
     readonly status: number;
     readonly durationMs: number;

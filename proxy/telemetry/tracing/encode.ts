@@ -1,6 +1,7 @@
 // Converts a batch to OpenTelemetry spans and encodes them. This file is loaded on demand, and OpenTelemetry's packages
 // with it.
 
+import { isIP } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags, type Tracer } from '@opentelemetry/api';
 import { JsonTraceSerializer, ProtobufTraceSerializer } from '@opentelemetry/otlp-transformer';
@@ -32,7 +33,7 @@ export async function encodeSpans(
   }
   // Protobuf reads concatenated messages as one message and merges their lists.
   if (isProtobuf) return Buffer.concat(messages);
-  if (protocol === 'zipkin') return encodeZipkin(spans);
+  if (protocol === 'zipkin') return encodeZipkin(spans, batch);
   if (protocol === 'http/json') return JsonTraceSerializer.serializeRequest(spans) ?? new Uint8Array();
   return encodeJaeger(spans, protocol === 'jaeger-agent');
 }
@@ -144,11 +145,11 @@ const zipkinKinds = new Map([
 ]);
 
 /** Version 2 of Zipkin's JSON. OpenTelemetry's exporter would bypass the connect policy, and hides its encoder. */
-function encodeZipkin(spans: readonly ReadableSpan[]): Uint8Array {
-  return Buffer.from(JSON.stringify(spans.map(zipkinSpan)));
+function encodeZipkin(spans: readonly ReadableSpan[], batch: readonly SpanFacts[]): Uint8Array {
+  return Buffer.from(JSON.stringify(spans.map((span, index) => zipkinSpan(span, batch[index]))));
 }
 
-function zipkinSpan(span: ReadableSpan): object {
+function zipkinSpan(span: ReadableSpan, facts: SpanFacts | undefined): object {
   const { traceId, spanId } = span.spanContext();
   const all = [...tagsOf(span.resource.attributes), ...tagsOf(span.attributes)];
   const { 'service.name': serviceName, ...tags } = Object.fromEntries(all.map(([key, value]) => [key, String(value)]));
@@ -162,6 +163,17 @@ function zipkinSpan(span: ReadableSpan): object {
     timestamp: microseconds(span.startTime),
     duration: Math.max(1, microseconds(span.duration)),
     localEndpoint: { serviceName },
+    remoteEndpoint: facts?.kind === 'client' ? remoteEndpointOf(facts) : undefined,
     tags,
   };
+}
+
+/** Zipkin's graph shows a server that does not trace by this name, so a Service is preferred to the address of its Pod. */
+function remoteEndpointOf({ attributes, backendService }: SpanFacts): object | undefined {
+  const { 'peer.service': peer, 'server.address': address, 'server.port': port } = attributes;
+  const serviceName = peer ?? backendService ?? address;
+  const family = isIP(String(address));
+  return serviceName === undefined
+    ? undefined
+    : { serviceName, port, ...(family !== 0 && { [`ipv${family}`]: address }) };
 }

@@ -14,7 +14,7 @@ import type { TraceStep } from '#proxy/pipeline/trace.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { lateError, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
-import { keyOfUnit, parseMeshUnit } from '#proxy/common/contract/units/names.ts';
+import { keyOfUnit, parseEndpoints, parseMeshUnit } from '#proxy/common/contract/units/names.ts';
 import { newSpanId } from './ids.ts';
 import type { Service } from './policy.ts';
 import type { TracedRequest } from './traced-request.ts';
@@ -34,6 +34,8 @@ export interface SpanFacts {
   readonly durationMs: number;
   /** With `error.type` the span has failed. */
   readonly attributes: Attributes;
+  /** `NAME.NAMESPACE` of the Service that a client span has called. */
+  readonly backendService?: string | undefined;
 }
 
 export type RequestSpans = [SpanFacts, ...SpanFacts[]];
@@ -115,6 +117,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
     const { name: peer, side } = parseMeshUnit('upstream', note.upstream) ?? {};
     const attributes = attemptAttributes(attempt, earlier.length);
     if (peer !== undefined && side === 'outgoing') attributes['peer.service'] = peer;
+    const backend = parseEndpoints(note.endpoints ?? '');
     const server = side === 'incoming' ? 'application' : (peer ?? note.title);
     spans.push({
       service,
@@ -126,6 +129,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
       time: epoch + attempt.endedAt - note.durationMs,
       durationMs: note.durationMs,
       attributes,
+      backendService: backend.isPlain ? `${backend.name}.${backend.namespace}` : undefined,
     });
   }
   for (const operation of record.operations ?? []) spans.push(operationSpan(operation, spans[0]));

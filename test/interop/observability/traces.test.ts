@@ -77,7 +77,10 @@ it("exports to Zipkin, including with Easegress's older fields", { timeout }, as
       localEndpoint: { serviceName: 'shop' },
       tags: { team: 'a', error: '503', 'user_agent.original': agent },
     });
-    expect(spans.find(({ kind }) => kind === 'CLIENT')).toMatchObject({ tags: { 'server.port': String(origin.port) } });
+    expect(spans.find(({ kind }) => kind === 'CLIENT')).toMatchObject({
+      remoteEndpoint: { serviceName: '127.0.0.1', ipv4: '127.0.0.1', port: origin.port },
+      tags: { 'server.port': String(origin.port) },
+    });
   }
 });
 
