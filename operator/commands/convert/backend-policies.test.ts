@@ -40,8 +40,6 @@ function poolsOf(documents: readonly Mapping[]): unknown[] {
         endpoints: '',
         routeBackend: '',
         tls: null,
-        // A Pipeline has no such setting, and a warning tells of that.
-        isRetryOff: undefined,
       },
     ];
   });
@@ -51,7 +49,6 @@ async function convert(source: Mapping, policies: readonly Mapping[], ...flags: 
   const input = manifest(...services, source, ...policies);
   const { out, err } = await runCommand(convertCommand, ['ingress', '-f', '-', ...flags], input);
   return {
-    err,
     warnings: err
       .split('\n')
       .filter((line) => line.includes('BackendPolicy'))
@@ -90,14 +87,6 @@ describe('a converted Ingress', () => {
       expect(before).not.toEqual([]);
       expect(after).toEqual(before);
     }
-  });
-
-  it.each([
-    ['off', true],
-    ['error timeout', false],
-  ])('with proxy-next-upstream "%s" warns that a Pipeline still repeats a GET: %s', async (value, warns) => {
-    const { err } = await convert(nginx({ 'proxy-next-upstream': value }), []);
-    expect(err.includes('a Pipeline repeats a GET once')).toBe(warns);
   });
 
   const short = { timeout: '7s' };

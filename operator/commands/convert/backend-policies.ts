@@ -66,13 +66,7 @@ export class ServicePolicies {
       const port = this.portOf(serviceOf(standby));
       return port !== undefined && spokenOf(port).scheme === 'https';
     };
-    const losesRetryOff = isPipeline && this.ingress.spec.nginx?.route.pool.retryPolicy === '';
     return [
-      ...(losesRetryOff
-        ? [
-            'the Ingress turns retries off, but a Pipeline repeats a GET once if a new connection closes without a response',
-          ]
-        : []),
       ...about(
         ['failureCodes', 'circuitBreaker', 'outlierDetection'],
         `must now go by the statuses that the Ingress retries (${retried?.join(', ')}); see \`failureCodes\` in the Pipeline`,

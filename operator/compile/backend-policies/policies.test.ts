@@ -183,7 +183,17 @@ describe('what a route, an Ingress or a pool states', () => {
   it.each([
     ['an annotation', true, nginx('proxy-next-upstream', 'off')],
     ['a rule', true, edgeRoute('r', { retry: { attempts: 0 } })],
-    ['an empty policy name in a pool', undefined, proxying({ retryPolicy: '' })],
+    ['an empty policy name in a pool', true, proxying({ retryPolicy: '' })],
+    ['a pool without a policy', undefined, proxying()],
+    [
+      'an empty policy name in an export of Easegress',
+      undefined,
+      {
+        kind: 'Pipeline',
+        name: 'exported',
+        filters: [{ name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://a.test' }], retryPolicy: '' }] }],
+      },
+    ],
   ])('decides on the repeat after a new connection closes: %s gives isRetryOff %s', (_, isRetryOff, user) => {
     expect(contentsOf(compiled([user])).map((content) => content.isRetryOff)).toEqual([isRetryOff]);
   });

@@ -266,9 +266,8 @@ function upstreamOf(
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.healthCheck`, fitted.warning));
   ineffective.push(...(fitted?.ineffective ?? []));
   const tls = around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values);
-  // Ingresses and routes, whose generated filters have a scope, switch retries off with an empty policy name. In a pool that
-  // a user has written, an empty name only means that the pool has no policy.
-  const isRetryOff = pool.retryPolicy === '' && filter.scope !== undefined;
+  // An empty policy name switches retries off, except in Easegress's own form, whose exports have it for "not set".
+  const isRetryOff = pool.retryPolicy === '' && (filter.scope !== undefined || !filter.imported);
   const content: UpstreamContent = {
     title: poolTitle(filter.name, use.role),
     servers,
