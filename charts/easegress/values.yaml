@@ -502,7 +502,7 @@ proxy:
     sessionAffinity: None
     # Default: the cluster assigns one. None: headless.
     clusterIP: ''
-    # External IP addresses that are routed to nodes of the cluster.
+    # External IP addresses that are routed to nodes of the cluster. Kubernetes has deprecated them in 1.36.
     externalIPs: []
     # Requests this address, if the cloud still supports the field.
     loadBalancerIP: ''
