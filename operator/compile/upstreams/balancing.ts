@@ -21,8 +21,9 @@ type Balancing = Pick<
 export const token = /^[\w!#$%&'*+.^`|~-]+$/;
 
 export function balancingOf(pool: Pool, warn: Warn): Balancing {
-  const { policy = 'roundRobin', stickySession, hashKey } = pool.loadBalance;
-  const selection = selectionOf(pool.loadBalance);
+  // Registries give their instances weights. While these are equal, the weighted policy is plain round robin.
+  const { policy = hasRegistry(pool) ? 'weightedRoundRobin' : 'roundRobin', stickySession, hashKey } = pool.loadBalance;
+  const selection = selectionOf({ ...pool.loadBalance, policy });
   const isMcp = stickySession?.mode === 'McpSession';
   const sticky = stickySession === undefined || isMcp ? null : stickyOf(stickySession, warn);
   const slowStart = slowStartOf(pool.loadBalance, warn);
@@ -69,8 +70,12 @@ export function* hashKeysWithoutPolicy(
   }
 }
 
-function hasEndpoints({ service, serviceRegistry = '', registries = [] }: Pool): boolean {
-  return service !== undefined || serviceRegistry !== '' || registries.length > 0;
+function hasEndpoints(pool: Pool): boolean {
+  return pool.service !== undefined || hasRegistry(pool);
+}
+
+function hasRegistry({ serviceRegistry = '', registries = [] }: Pool): boolean {
+  return serviceRegistry !== '' || registries.length > 0;
 }
 
 /** Only known for a URL with an IP address. */

@@ -80,9 +80,10 @@ const loadBalanceSchema = z
     policy: z
       .enum([...balancingPolicies, 'forward'])
       .meta({
-        description: 'How a server is selected. `forward` uses the address in the metadata `forwardKey`.',
+        description:
+          'How a server is selected. `forward` uses the address in the metadata `forwardKey`. Default: `roundRobin`, or `weightedRoundRobin` with a registry.',
       })
-      .default('roundRobin'),
+      .optional(),
     headerHashKey: text('Metadata to hash for `headerHash`.').optional().meta(hashedHeader),
     ...poolSchema.shape.loadBalance.unwrap().pick({ hashKey: true, slowStart: true }).shape,
     forwardKey: text('Metadata with the address of the server, as `host:port`, for `forward`.')
@@ -109,7 +110,7 @@ const grpcPoolSchema = z
     serviceRegistry,
     serviceName,
     serverTags,
-    loadBalance: loadBalanceSchema.default({ policy: 'roundRobin', forwardTo: [] }),
+    loadBalance: loadBalanceSchema.default({ forwardTo: [] }),
     filter: matcherSchema
       .meta({ description: 'Makes this a candidate pool, which handles only matching calls.' })
       .optional(),

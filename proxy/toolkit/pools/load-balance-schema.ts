@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { keySources } from '#proxy/common/contract/units/balancing.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
-import { needsValue, overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
+import { isOn, needsValue, overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
 import { plainName } from '#proxy/common/primitives/schema/syntax.ts';
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { healthCheckSchema } from './health-check-schema.ts';
@@ -80,7 +80,9 @@ export const loadBalanceSchema = z
   .strictObject({
     policy: z
       .enum(balancingPolicies)
-      .meta({ description: 'How a server is selected. Default: `roundRobin`.' })
+      .meta({
+        description: 'How a server is selected. Default: `roundRobin`, or `weightedRoundRobin` with a registry.',
+      })
       .optional(),
     headerHashKey: text('Header to hash for `headerHash`.')
       .optional()
@@ -137,8 +139,9 @@ export function ignoredWeights(...path: readonly string[]) {
     // These sessions are placed by a weighted hash, whatever the policy.
     const { mode, rebalance } = mappingOf(stickySession);
     if (weightedPolicies.has(policy) || mode === 'CookieConsistentHash' || rebalance === true) return null;
-    // A BackendPolicy of the Service may select the policy.
-    if (written === undefined && pool['service'] !== undefined) return null;
+    // A BackendPolicy of the Service may select the policy, and with a registry the default policy is weighted.
+    if (written === undefined && ['service', 'serviceRegistry', 'registries'].some((field) => isOn(pool[field])))
+      return null;
     const weights = new Set(mappingsIn(path.reduce(memberOf, pool)).flatMap(({ weight }) => weight ?? []));
     if (weights.size < 2) return null;
     const meant = policy.endsWith('Hash') ? '`consistentHash` with a `hashKey`' : '`weightedRoundRobin`';

@@ -26,7 +26,7 @@ const register = (name: string, id: string, fields: object): Promise<void> =>
 const pools = {
   fallback: { servers: [{ url: `http://127.0.0.1:${spare.port}` }] },
   both: { service: { name: 'orders', port: 'http' } },
-  weighted: { serverTags: ['new'], loadBalance: { policy: 'weightedRoundRobin' } },
+  weighted: { serverTags: ['new'] },
   host: { healthCheck: { interval: '50ms', uri: '/' } },
 };
 const files = (podPort: number): string =>
@@ -77,7 +77,7 @@ it('uses `servers` only while the registry lists no instance, and changes nothin
   await world.until('it is printed', () => world.printed.some((line) => printed.test(line)));
 });
 
-it('selects instances by tag and follows their weights', async () => {
+it('selects instances by tag and follows their weights without a policy', async () => {
   await register('weighted', '1', { port: a.port, weight: 30, tags: ['new'] });
   await register('weighted', '2', { port: b.port, weight: 10, tags: ['new', 'small'] });
   await register('weighted', '3', { port: spare.port, weight: 50 });

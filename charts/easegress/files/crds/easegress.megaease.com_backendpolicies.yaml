@@ -405,7 +405,7 @@ spec:
                         - headerHash
                         - cookieHash
                         - consistentHash
-                      description: 'How a server is selected. Default: `roundRobin`.'
+                      description: 'How a server is selected. Default: `roundRobin`, or `weightedRoundRobin` with a registry.'
                     headerHashKey:
                       type: string
                       maxLength: 1024

@@ -125,10 +125,12 @@ function instanceOf(transport: Transport, { node, service, checks }: Entry): Ins
   if (troubles.length > 0 && weight === 0) return null;
   const tags = [...new Set([...listOf(service['Tags']).map(scalarText), ...tagsOf(mappingOf(service['Meta']))])];
   if (!serviceTags.every((tag) => tags.includes(tag))) return null;
+  // Since Consul 1.22, a service may have `Ports` instead of `Port`. Only some endpoints copy the default one to `Port`.
+  const ports = listOf(service['Ports']).map(mappingOf);
   return {
     id: `${scalarText(node['Node'])}/${scalarText(service['ID'])}`,
     address: scalarText(service['Address']) || scalarText(node['Address']),
-    port: Number(service['Port']),
+    port: Number(service['Port']) || Number(ports.find((port) => port['Default'] === true)?.['Port'] ?? 0),
     scheme: tags.includes('secure=true') ? 'https' : 'http',
     weight: weightOf(weight),
     tags,

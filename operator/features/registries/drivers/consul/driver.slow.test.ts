@@ -70,3 +70,15 @@ test.each([
   const message = expect.stringContaining(words) as unknown;
   await expect(own.driver.read(own.transport, 'orders')).rejects.toMatchObject({ reason, message });
 });
+
+test('uses the default port of a service that has several', async () => {
+  const Ports = [
+    { Name: 'admin', Port: 9090, Default: false },
+    { Name: 'http', Port: 8080, Default: true },
+  ];
+  const Services = [{ ID: 'a', Service: 'a//b', Port: 0, Ports }];
+  const body = JSON.stringify([{ Node: 'n', Address: '192.0.2.1', Services }]);
+  await using server = await startJsonServer(() => ({ status: 200, body }));
+  using own = await direct({ spec: () => ({ type: 'consul', endpoints: [`127.0.0.1:${server.port}`] }) });
+  expect(await own.driver.read(own.transport, 'a//b')).toMatchObject([{ address: '192.0.2.1', port: 8080 }]);
+});
