@@ -40,8 +40,7 @@ export function readOtelVariables(
     return name === undefined ? null : { name, value: env[name]?.trim() ?? '' };
   };
   const mistakes: string[] = [];
-  if (isTrue(take('SDK_DISABLED'), unused))
-    return { defaults: {}, resource: {}, unused: [], mistakes };
+  if (isTrue(take('SDK_DISABLED'), unused)) return { defaults: {}, resource: {}, unused: [], mistakes };
   const unlessMistaken = (read: () => Environment): Environment => {
     try {
       return read();

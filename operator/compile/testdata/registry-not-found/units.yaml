@@ -14,6 +14,10 @@ upstream/default/api/proxy/pools[0]:
   from: Pipeline/default/api
   title: proxy#main
   endpoints: endpoints/default/etcd/orders/2911497ebf728563
+  balancer: weightedRandom
+  selection:
+    policy: weightedRoundRobin
+    key: []
   servers:
     - {scheme: http, host: a.test, port: 80}
   tls:
