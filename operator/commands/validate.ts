@@ -13,6 +13,7 @@ import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { easegressNotes, fromEasegress } from './from-easegress.ts';
 import { consumerWarnings } from './input/consumer-warnings.ts';
+import { lateFailureNotes } from './input/late-failures.ts';
 import { loginWarnings } from './input/login-warnings.ts';
 import { folderGatewayNotes } from './input/folder-gateways.ts';
 import { readInput } from './input/read-input.ts';
@@ -41,6 +42,7 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   const easegress = fromEasegress(input, findings);
   const unchecked = uncheckedNotes(input, checked, notOurs.length);
   const clusterOnly = folderGatewayNotes(input);
+  const lateFailures = lateFailureNotes(input, checked);
   const value = {
     objects: input.checked.size,
     errors,
@@ -52,11 +54,12 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
     ...(assumed.length > 0 && { assumed: assumed.map(keyOf) }),
     ...(unchecked.length > 0 && { unchecked }),
     ...(clusterOnly.length > 0 && { clusterOnly }),
+    ...(lateFailures.length > 0 && { lateFailures }),
   };
   const notes = [
     ...notOurs.map(noteOf),
     ...easegressNotes(easegress),
-    ...asNotes([...skipNotes(skipped), ...assumedNotes(assumed), ...unchecked, ...clusterOnly]),
+    ...asNotes([...skipNotes(skipped), ...assumedNotes(assumed), ...unchecked, ...clusterOnly, ...lateFailures]),
   ];
   const isMisspelt = findings.some(({ code }) => code === 'MisspeltRestriction');
   if (isMisspelt) notes.push('note: validation fails, because a field that restricts is misspelt');

@@ -44,7 +44,6 @@ const catalogue: Record<string, Spec> = {
   mock: { kind: 'Mock', rules: [{ match: {}, code: 200 }] },
   health: { kind: 'Mock', rules: [{ match: { path: '/health' }, code: 200 }] },
   build: { kind: 'ResponseBuilder', template: 'statusCode: 200' },
-  copy: { kind: 'RequestBuilder', sourceNamespace: 'DEFAULT' },
   header: { kind: 'RequestAdaptor', header: { set: { A: 'a' } } },
   move: { kind: 'RequestAdaptor', path: { addPrefix: '/login' } },
   limit: limiter([{ url: { prefix: '/login' } }]),
@@ -61,27 +60,6 @@ const inside = (filter: string, namespace: string): Spec => ({ filter, namespace
 const parallel = (...branches: Spec[][]): Spec => ({ parallel: { branches } });
 const jump = (filter: string, jumpIf: Spec): Spec => ({ filter, jumpIf });
 const server = (rules: Spec[], more: Spec = {}): RawObject => object('HTTPServer', 'web', { port: 80, rules, ...more });
-
-describe('a call whose failure would leave an earlier success as the response', () => {
-  const pay = inside('backup', 'pay');
-  it.each<[string, string, (string | Spec)[], string[]]>([
-    ['after a forwarded request', 'proxy backup', ['proxy', pay], ['SuspiciousValue flow[1]']],
-    ['after a built response', 'build backup', ['build', pay], ['SuspiciousValue flow[1]']],
-    [
-      'in a branch',
-      'proxy header backup',
-      ['proxy', parallel([inside('header', 'pay'), pay])],
-      ['SuspiciousValue flow[1]'],
-    ],
-    ['before the response exists', 'proxy backup', [pay, 'proxy'], []],
-    ['after a Mock that lets the request pass', 'health backup proxy', ['health', pay, 'proxy'], []],
-    ['with a jump for its failure', 'proxy backup', ['proxy', { ...pay, jumpIf: { failureCode: 'END' } }], []],
-    ['that handles an earlier failure', 'proxy backup', [jump('proxy', { timeout: 'backup' }), 'END', pay], []],
-    ['that mirrors the request', 'copy proxy backup', [inside('copy', 'pay'), 'proxy', pay], []],
-  ])('%s', (_, names, flow, expected) => {
-    expect(warnings(object('Pipeline', 'p', flowOf(names, flow)))).toEqual(expected);
-  });
-});
 
 describe('the flow of a pipeline', () => {
   const never = ['FilterNeverRuns filters[0]'];

@@ -47,6 +47,7 @@ export interface RunningFlow {
   /** The node that the context waits for has ended. */
   resume(ctx: Context, result: string): void;
   fail(ctx: Context, thrown: unknown): void;
+  isTolerated(ctx: Context, result: string): boolean;
 }
 
 /** Limits on a request's log tags: their number, and the characters in each. */
@@ -223,6 +224,10 @@ export class Context extends SharedStateAccessors implements RequestContext {
 
   fail(error: ProxyError | null): void {
     this.failure = error;
+  }
+
+  isTolerated(result: string): boolean {
+    return this.flow?.isTolerated(this, result) === true;
   }
 
   onResponse(fn: ResponseHook): void {

@@ -225,6 +225,8 @@ export interface RequestContext extends SlotValues {
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
   /** Records why the response is not the upstream's; the access log names its layer. Null clears it. */
   fail(error: ProxyError | null): void;
+  /** Whether the client keeps an existing response if the node fails with `result`: `jumpIf` has it, or the node serves a copy. */
+  isTolerated(result: string): boolean;
   /** What was last passed to fail(). */
   readonly failure: ProxyError | null;
   /** Runs once, in reverse order of registration, before any head goes to the client, even our own. */

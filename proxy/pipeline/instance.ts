@@ -8,12 +8,14 @@
 import { chargeTo } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { meets, type Outlook } from '#proxy/common/contract/logins/later-rules.ts';
+import { isChosenResult } from '#proxy/common/contract/units/flow.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import type { PoolHandle, Upstream } from '#proxy/upstream/upstream.ts';
+import { hasServed } from './answers.ts';
 import { type Context, defaultNamespace, type FlowEnd, type RunningFlow } from './context.ts';
 import { DeferredNode } from './deferred-node.ts';
 import { type Edge, prevailingEdge } from './edge.ts';
@@ -41,6 +43,8 @@ export interface FlowNode {
   readonly jumps: ReadonlyMap<string, number> | null;
   /** Later nodes that may read the response. Absent if this node does not change the request for them. */
   readonly readers?: readonly Reader[] | undefined;
+  /** Its failure leaves the client's response as it is: the node only serves a copy, or its branch decides. */
+  readonly keepsResponse?: boolean;
   readonly schema?: Pick<FilterSchema, 'role' | 'decorates' | 'results' | 'answers' | 'identifies'> | undefined;
 }
 
@@ -270,7 +274,15 @@ export class PipelineInstance implements RunningFlow {
     const target = node.jumps?.get(result);
     if (target !== undefined) return target;
     ctx.unmapped = result !== '';
-    return result === '' ? index + 1 : endOfFlow;
+    if (result === '') return index + 1;
+    if (hasFailedUnseen(ctx, node, result)) ctx.answer = null;
+    return endOfFlow;
+  }
+
+  /** Called by the context only. */
+  isTolerated(ctx: Context, result: string): boolean {
+    const { keepsResponse, jumps } = this.nodes[ctx.node] as FlowNode;
+    return keepsResponse === true || jumps?.has(result) === true;
   }
 
   private record(ctx: Context, node: FlowNode, result: string): TraceStep {
@@ -294,6 +306,16 @@ export class PipelineInstance implements RunningFlow {
     ctx.answer = { status: error.status, reason: '', headers: new HeaderList(), body: null };
     finish(ctx, ctx.aborted === null ? 'failed' : 'aborted');
   }
+}
+
+/**
+ * Whether the node has ended the flow with a failure that shows only in its own namespace. The client must not get an
+ * earlier response then, which would report a success, or hand out what a check was to withhold. Steps and parallel nodes
+ * replace that response themselves.
+ */
+function hasFailedUnseen(ctx: Context, node: FlowNode, result: string): boolean {
+  if (node.namespace === defaultNamespace || node.keepsResponse === true || node.step !== undefined) return false;
+  return !isChosenResult(result) && !hasServed(node.schema, result, ctx.response);
 }
 
 /** The code for an error that a filter has thrown. All codes except FilterFailed say that the request was at fault. */

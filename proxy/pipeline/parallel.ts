@@ -7,6 +7,7 @@
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { hasServed } from './answers.ts';
 import type { Context, FlowEnd } from './context.ts';
 import type { AbortListener, Deferred, FilterInstance, FilterScope, HandleResult } from './filter.ts';
 import type { PipelineInstance } from './instance.ts';
@@ -39,8 +40,6 @@ export interface ParallelParts {
 export class ParallelNode implements FilterInstance {
   /** Later nodes, which may read the responses of the branches. */
   readers: readonly Reader[] = noReaders;
-  /** The flow goes on after `branchFailed`. */
-  isHandled = false;
   private readonly parts: ParallelParts;
 
   constructor(parts: ParallelParts) {
@@ -48,7 +47,7 @@ export class ParallelNode implements FilterInstance {
   }
 
   handle(ctx: Context): HandleResult {
-    return new ParallelRun(this.parts, ctx, this.isHandled).begin([...this.readers, ...ctx.laterReaders]);
+    return new ParallelRun(this.parts, ctx).begin([...this.readers, ...ctx.laterReaders]);
   }
 
   *states(): Generator<LiveState> {
@@ -76,14 +75,12 @@ class ParallelRun implements AbortListener {
   private readonly turn: Deferred;
   private readonly contexts: readonly Context[];
   private running: number;
-  private readonly isHandled: boolean;
   private failed = false;
   /** The first step that has ended a branch. */
   private failedStep: { readonly step: Step; readonly failure: ProxyError } | null = null;
   private stopTimer: (() => void) | null = null;
 
-  constructor(parts: ParallelParts, ctx: Context, isHandled: boolean) {
-    this.isHandled = isHandled;
+  constructor(parts: ParallelParts, ctx: Context) {
     this.parts = parts;
     this.ctx = ctx;
     this.turn = ctx.defer(this);
@@ -117,8 +114,9 @@ class ParallelRun implements AbortListener {
   private ended(branch: number, end: FlowEnd): void {
     const { flow, namespaces: own } = this.parts.branches[branch] as Branch;
     const last = this.contexts[branch] as Context;
-    const step = flow.nodes[last.node]?.step;
-    if (end === 'failed' || end === 'aborted' || (last.unmapped && !hasServed(last, flow))) {
+    const { step, schema } = flow.nodes[last.node] ?? {};
+    const isRefused = last.unmapped && !hasServed(schema, last.steps.at(-1)?.result ?? '', last.response);
+    if (end === 'failed' || end === 'aborted' || isRefused) {
       this.failed = true;
       const failure = last.failure ?? last.aborted;
       if (step !== undefined && failure !== null) this.failedStep ??= { step, failure };
@@ -140,7 +138,10 @@ class ParallelRun implements AbortListener {
       const context = this.contexts[index] as Context;
       this.ctx.join(context, namespaces);
     }
-    if (!this.isHandled) this.failedStep?.step.answerFailure(this.ctx, this.failedStep.failure);
+    if (this.failed && !this.ctx.isTolerated(branchFailed)) {
+      this.ctx.answer = null;
+      this.failedStep?.step.answerFailure(this.ctx, this.failedStep.failure);
+    }
     this.turn.complete(this.failed ? branchFailed : '');
   }
 }
@@ -153,21 +154,4 @@ function serverFailureOf({ aborted, failure, response }: Context): string {
   const error = aborted ?? failure;
   if (error !== null && error.status >= 500) return `it ended with ${error.code}`;
   return response !== null && response.status >= 500 ? `its response had status ${response.status}` : '';
-}
-
-const refusingStatuses: ReadonlySet<number> = new Set([401, 403, 407, 429]);
-
-/**
- * Whether the filter that ended a branch has served the request itself, as a Mock does. A filter that responds in order to
- * refuse the request fails its branch: otherwise the flow would continue to the server that the filter protects.
- */
-function hasServed({ node, steps, response }: Context, flow: PipelineInstance): boolean {
-  const { answers = [], identifies = false } = flow.nodes[node]?.schema ?? {};
-  if (!answers.includes(steps.at(-1)?.result ?? '')) return false;
-  if (response === null) return !identifies;
-  // A filter that can authenticate, such as a user's own code, may also refuse with a redirect to a login page.
-  return (
-    !refusingStatuses.has(response.status) &&
-    !(identifies && response.headers.has('location') && response.status >= 300)
-  );
 }

@@ -47,9 +47,6 @@ export const startFilter: typeof Public.startFilter = async (exported, { spec = 
     // The instance searches the source for reads of bodies. A test only has the source of `create`, not of the whole module.
     code: exported.create.toString(),
     placed: asError,
-    warn(mistake) {
-      throw mistake;
-    },
     disposing: (outcome) => outcome,
   });
   return {

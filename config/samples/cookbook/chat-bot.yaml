@@ -25,22 +25,29 @@ metadata:
   name: chat-bot
 spec:
   flow:
-    # First, because the chat expects a response whatever the message is.
+    # First, because the chat expects a response whatever the message is. The jumps to END keep that response after a
+    # failure, so that the chat does not send the message again.
     - filter: accept
     - filter: kind-of-message
       jumpIf:
         result0: extract-text
         '': END
+        buildErr: END
     - filter: extract-text
       namespace: extract
+      jumpIf: { buildErr: END }
     - filter: ask-model
       namespace: model
+      jumpIf: { buildErr: END }
     - filter: model
       namespace: model
+      jumpIf: { unavailable: END }
     - filter: reply
       namespace: chat
+      jumpIf: { buildErr: END }
     - filter: chat
       namespace: chat
+      jumpIf: { unavailable: END }
   filters:
     - name: accept
       kind: ResponseBuilder

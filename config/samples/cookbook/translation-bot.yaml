@@ -29,55 +29,76 @@ metadata:
   name: translation-bot
 spec:
   flow:
-    # First, because the chat expects a response whatever the message is.
+    # First, because the chat expects a response whatever the message is. The jumps to END keep that response after a
+    # failure, so that the chat does not send the message again.
     - filter: accept
     - filter: kind-of-message
       jumpIf:
         result0: text-of-message
         result1: file-of-photo
         '': END
+        buildErr: END
     - filter: text-of-message
       namespace: extract
       jumpIf:
         '': translate
+        buildErr: END
     - filter: file-of-photo
       namespace: extract
+      jumpIf: { buildErr: END }
     - filter: chat
       namespace: extract
+      jumpIf: { unavailable: END }
     - filter: download
       namespace: extract
+      jumpIf: { buildErr: END }
     - filter: chat
       namespace: extract
+      jumpIf: { unavailable: END }
     - filter: ask-for-text
       namespace: extract
+      jumpIf: { buildErr: END }
     - filter: recognise
       namespace: extract
+      jumpIf: { unavailable: END }
     - filter: text-of-photo
       namespace: extract
+      jumpIf: { buildErr: END }
     # The namespace is the language.
     - filter: ask-for-translation
       alias: translate
       namespace: de
+      jumpIf: { buildErr: END }
     - filter: sign
       namespace: de
+      jumpIf: { signFailed: END }
     - filter: translator
       namespace: de
+      jumpIf: { unavailable: END }
     - filter: ask-for-translation
       namespace: en
+      jumpIf: { buildErr: END }
     - filter: sign
       namespace: en
+      jumpIf: { signFailed: END }
     - filter: translator
       namespace: en
+      jumpIf: { unavailable: END }
     - filter: ask-for-translation
       namespace: fr
+      jumpIf: { buildErr: END }
     - filter: sign
       namespace: fr
+      jumpIf: { signFailed: END }
     - filter: translator
       namespace: fr
+      jumpIf: { unavailable: END }
     - filter: reply
       namespace: reply
+      jumpIf: { buildErr: END }
     - filter: chat
       namespace: reply
+      jumpIf: { unavailable: END }
   data:
     de:
       text: Deutsch

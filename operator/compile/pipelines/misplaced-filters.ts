@@ -2,7 +2,7 @@
 // the path on which nodes succeed, and stop where a jump or the user's own code shows that the flow may be deliberate.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { allNodes } from '#proxy/common/contract/units/flow.ts';
+import { allNodes, isChosenResult } from '#proxy/common/contract/units/flow.ts';
 import { ipVersion } from '#proxy/common/primitives/net/ip.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { type Mapping, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -196,7 +196,7 @@ function* missedJumps(nodes: FlowContent, filters: Filters): Generator<Warning> 
   for (const { filter, jumpIf } of nodes) {
     const { namedResults = [] } = placementOf(filters.get(filter));
     const unhandled = namedResults.find((result) => !Object.hasOwn(jumpIf, result));
-    const idle = Object.keys(jumpIf).find((result) => /^result\d$/.test(result) && !namedResults.includes(result));
+    const idle = Object.keys(jumpIf).find((result) => isChosenResult(result) && !namedResults.includes(result));
     if (unhandled !== undefined && idle !== undefined)
       yield [
         filter,

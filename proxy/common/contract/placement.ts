@@ -1,5 +1,6 @@
 // What a filter's schema declares about the places of a flow in which the filter works. The operator warns about other
-// places from these facts alone, and so need not know any kind of filter by name.
+// places from these facts alone, and so need not know any kind of filter by name. Proxies find the nodes that only copy
+// requests in the same way.
 
 export interface Placement {
   /** The filter ends the flow with `responseNotFound` if there is no response yet. The text is the remedy. */
@@ -24,6 +25,10 @@ export interface Placement {
   readonly namedResults?: readonly string[] | undefined;
   /** The name below `.data` at which the filter stores a value. */
   readonly dataKey?: string;
+  /** The filter replaces the request of its namespace with a `copy` of another request, or with its `own`. */
+  readonly newRequest?: 'copy' | 'own';
+  /** The filter sends the request on and does not wait for the outcome. False for a queue whose outcome it awaits. */
+  readonly sendsCopy?: boolean;
   /** The only MQTT packets on which the filter acts. */
   readonly packetType?: 'Connect' | 'Publish';
 }

@@ -8,10 +8,6 @@ import type { Definition, Field, Filter, Values } from './public-types.ts';
 
 export type OwnDefinition = Definition<Readonly<Record<string, Field>>, string, string>;
 
-export const forgottenReturn = new Error(
-  "`handle` called `ctx.respond` but returned nothing, so the next filter runs; write `return ctx.respond(…)`, or return '' if that is intended",
-);
-
 const typeNames: Readonly<Record<Field['type'], string>> = {
   string: 'a text',
   number: 'a number',

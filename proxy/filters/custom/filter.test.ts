@@ -150,12 +150,13 @@ describe('a faulty filter', () => {
     expect(ctx.failure?.message).toContain(`filter it: ${message}`);
   });
 
-  it('gets a warning if it responds without returning the result', async () => {
-    const { deps, warnings } = watchedDeps();
-    await ended((await load(handling('ctx.respond({ status: 403 }); return "";'), {}, deps)).send());
-    expect(warnings).toEqual([]);
-    await ended((await load(handling('ctx.respond({ status: 403 });'), {}, deps)).send());
-    expect(warnings).toEqual([expect.stringContaining('write `return ctx.respond(')]);
+  it.each([
+    ['ctx.respond({ status: 403 });', 'ended'],
+    ['return Promise.resolve().then(() => { ctx.respond({ status: 403 }); });', 'ended'],
+    ['ctx.respond({ status: 403 }); return "";', 'passed'],
+    ['ctx.onResponse(() => { ctx.respond({ status: 403 }); });', 'passed'],
+  ])('after `%s` the flow has %s', async (body, end) => {
+    expect((await ended((await load(handling(body))).send())).end).toBe(end);
   });
 
   it.each([

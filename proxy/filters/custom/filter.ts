@@ -50,7 +50,6 @@ export const custom = defineFilter({
         results: definition.results ?? [],
         code,
         placed,
-        warn: scope.trouble(name, 'a custom filter has a bug'),
         disposing: (outcome) =>
           outcome.catch((error: unknown) => scope.trouble(name, '`dispose` failed')(placed(error))).finally(endUse),
       });

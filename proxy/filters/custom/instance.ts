@@ -6,7 +6,7 @@ import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
 import { reject } from '#proxy/pipeline/answers.ts';
 import type { FilterInstance, FilterScope, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { forgottenReturn, readResult } from './definition.ts';
+import { readResult } from './definition.ts';
 import { type HookRunner, OwnContext, type ResponseFunction } from './own-context.ts';
 import type { Filter } from './public-types.ts';
 import { prepareForReading } from './whole-content.ts';
@@ -20,8 +20,6 @@ export interface InstanceParts {
   readonly code: string;
   /** Annotates an error with its file and line, and starts its message with `prefix`. */
   readonly placed: (error: unknown, prefix?: string) => Error;
-  /** Reports a mistake that does not fail the request. */
-  readonly warn: (error: Error) => void;
   /** Receives the promise of the filter's `dispose`, and returns the promise that shutdown waits for. */
   readonly disposing: (outcome: Promise<void>) => Promise<void>;
 }
@@ -85,8 +83,8 @@ export class CustomInstance implements FilterInstance, HookRunner {
   }
 
   private checked(result: unknown, own: OwnContext): string {
-    if (result === undefined && own.hasResponded) this.parts.warn(forgottenReturn);
-    return readResult(result, this.results);
+    // A filter that refuses a request must stop it, even if its author has left out `return`.
+    return result === undefined && own.hasResponded ? 'responded' : readResult(result, this.results);
   }
 
   addHook(own: OwnContext, change: ResponseFunction): void {

@@ -34,6 +34,7 @@ export const kafkaSchema = defineFilterSchema({
   results: ['parseErr', 'sendErr'],
   role: 'forwarder',
   asCopy: (fields) => ({ ...fields, sync: fields.sync ?? false }),
+  placement: ({ sync }) => ({ sendsCopy: sync === false }),
   access: {
     ...harmless('backend', 'key', 'partitioner', 'sync', 'acks'),
     topic: { ...harmless('default'), dynamic: weakerIfSet },

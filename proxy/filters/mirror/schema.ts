@@ -31,6 +31,7 @@ export const mirrorSchema = defineFilterSchema({
   spec,
   results: [],
   role: 'adaptor',
+  placement: () => ({ sendsCopy: true }),
   access: { ...harmless('percent'), pools: group(noDirection, poolAccess), mtls: tlsAccess },
   guesses: { requestmirror: '' },
   status: 'stable',

@@ -341,13 +341,13 @@ describe('an existing response', () => {
     );
   });
 
-  it('keeps its headers and body after a failure, with a different status', async () => {
+  it('keeps only its headers after a failure', async () => {
     const ctx = await run({
       upstreams: { 'pools[0]': failing('ConnectFailed') },
       scripts: { earlier },
       flow: ['earlier', 'proxy'],
     });
-    expect([ctx.answer?.status, ctx.answer?.body?.length, ctx.answer?.headers.get('x-a')]).toEqual([503, 3, 'old']);
+    expect([ctx.answer?.status, ctx.answer?.body, ctx.answer?.headers.get('x-a')]).toEqual([503, null, 'old']);
   });
 
   it('is ignored if it comes from an earlier attempt, so two Proxies do not accumulate headers', async () => {

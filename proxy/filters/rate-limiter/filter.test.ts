@@ -75,16 +75,14 @@ describe('RateLimiter', () => {
     expect(() => bench({ ...all, policies: [{ ...twoPerSecond, scope: 'fleet', ...more }] })).toThrow('scope: fleet');
   });
 
-  it('changes an existing response, and keeps its body and headers', () => {
+  it('replaces an existing response, which the refused client must not get', () => {
     const it = bench(all);
     it.send();
     it.send();
-    const response = { status: 200, reason: 'fine', headers: HeaderList.of(['x-old', '1']), body: null };
-    const run = it.send('/', {}, (ctx) => {
-      ctx.response = response;
+    const { response } = it.send('/', {}, (ctx) => {
+      ctx.response = { status: 200, reason: 'fine', headers: HeaderList.of(['x-old', '1']), body: null };
     });
-    expect(run.response).toBe(response);
-    expect([response.status, response.reason, response.headers.get('x-old')]).toEqual([429, '', '1']);
+    expect([response?.status, response?.headers.get('x-old')]).toEqual([429, undefined]);
   });
 
   it('lets a request wait for its cycle', () => {

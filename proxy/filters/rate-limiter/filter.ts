@@ -136,11 +136,12 @@ class RateLimiterFilter implements FilterInstance<Result> {
     return null;
   }
 
-  /** An existing response keeps its body and headers, as in Easegress. */
+  /** If the flow tolerates the refusal, an existing response keeps its body and headers, as in Easegress. */
   private refuse(ctx: RequestContext, retryAfterMs: number, limitHeaders: LimitHeaders | null): Result {
     const { scope, status } = this;
     scope.count('refused');
-    const response = ctx.response ?? { status, reason: '', headers: new HeaderList(), body: null };
+    const kept = ctx.isTolerated('rateLimited') ? ctx.response : null;
+    const response = kept ?? { status, reason: '', headers: new HeaderList(), body: null };
     response.status = status;
     response.reason = '';
     setRefusalHeaders(response.headers, retryAfterMs);

@@ -170,3 +170,11 @@ describe('RemoteFilter', () => {
     },
   );
 });
+
+it.each([
+  [403, 'responseAlready'],
+  [200, ''],
+])('a reply with 200 that sets the status %i has the result `%s`', async (statusCode, result) => {
+  const url = await changing((sent) => ({ ...sent, response: { statusCode } }));
+  expect((await run({ url })).result).toBe(result);
+});

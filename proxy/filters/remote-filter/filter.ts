@@ -3,7 +3,7 @@
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import { hasRefused, isBlank, reject, rejection } from '#proxy/pipeline/answers.ts';
 import {
   defineFilter,
   type FilterScope,
@@ -93,8 +93,9 @@ class Remote {
     });
     if (status < 200 || status >= 300) throw new Error(`the server responds with ${status}`);
     if (body.length > maxReplyBytes) throw new Error(`the reply is longer than ${maxReplyBytes} bytes`);
+    const wasBlank = isBlank(response);
     applyReply(ctx, message, readReply(body));
-    return status === 205 ? 'responseAlready' : '';
+    return status === 205 || (wasBlank && hasRefused(ctx)) ? 'responseAlready' : '';
   }
 
   private fail(ctx: RequestContext, error: unknown): Result {

@@ -30,7 +30,11 @@ export const requestBuilderSchema = defineFilterSchema({
   }),
   results: ['buildErr'],
   role: 'adaptor',
-  placement: (fields) => ({ ...beforeCall(), ...readsClaims(fields) }),
+  placement: (fields) => ({
+    ...beforeCall(),
+    ...readsClaims(fields),
+    newRequest: fields.sourceNamespace ? 'copy' : 'own',
+  }),
   printsRequestHeaders: true,
   changesPath: () => true,
   access: { ...harmless('protocol'), ...each(noDirection, 'sourceNamespace', 'template', 'leftDelim', 'rightDelim') },

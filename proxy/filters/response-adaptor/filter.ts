@@ -1,7 +1,9 @@
 // ResponseAdaptor: changes headers and body of the current response, then compresses or decompresses it.
 
 import { keepBuilt, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
-import { defineFilter, type PipelineResponse, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { rejection, rejectUnlessTolerated } from '#proxy/pipeline/answers.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { defineFilter, type FilterScope, type PipelineResponse, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { type ResultOrToken, withResponseBody } from '#proxy/pipeline/later.ts';
 import { maxWholeBody, replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
@@ -44,7 +46,7 @@ export const responseAdaptor = defineFilter({
           header?.(response.headers);
           if (body !== null) replaceResponseBody(response, body);
           if (spec.compress === 'gzip') compressResponse(response, request);
-          return spec.decompress === 'gzip' && isGzip(response.headers) ? decompress(ctx, response) : '';
+          return spec.decompress === 'gzip' && isGzip(response.headers) ? decompress(ctx, response, scope) : '';
         };
         return template === null
           ? finish(changes)
@@ -75,15 +77,17 @@ function merge(general: Changes, special: Changes): Changes {
 
 // Decompresses a response. Bodies with a known length of up to 4 MiB are decompressed before the flow continues, so
 // that errors can be handled. Larger bodies, and those of unknown length, are decompressed while they stream.
-function decompress(ctx: RequestContext, response: PipelineResponse): ResultOrToken<Result> {
+function decompress(ctx: RequestContext, response: PipelineResponse, scope: FilterScope): ResultOrToken<Result> {
   const { body } = response;
   if (body === null || body.length < 0 || body.length > maxWholeBody) {
     decompressResponse(response);
     return '';
   }
   const headers = response.headers.clone();
+  const fail = ({ detail }: ProxyError): Result =>
+    rejectUnlessTolerated(ctx, 'decompressFailed', rejection(scope, 503, detail));
   return withResponseBody(ctx, (error, data) => {
-    if (error !== null) return 'decompressFailed';
+    if (error !== null) return fail(error);
     if (!decompressResponse(response)) return '';
     return withResponseBody(ctx, (fault, { length }) => {
       if (fault === null && refusalToKeep(ctx, length) === null) {
@@ -92,7 +96,7 @@ function decompress(ctx: RequestContext, response: PipelineResponse): ResultOrTo
       }
       response.headers = headers;
       response.body = new BufferBody(data);
-      if (fault !== null && fault.code !== 'UpstreamTooLarge') return 'decompressFailed';
+      if (fault !== null && fault.code !== 'UpstreamTooLarge') return fail(fault);
       // Too large to buffer, or memory is short, so it streams.
       decompressResponse(response);
       return '';

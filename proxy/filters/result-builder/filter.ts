@@ -1,5 +1,6 @@
 // ResultBuilder: uses the output of its template as the result of the node.
 
+import { rejection, rejectUnlessTolerated } from '#proxy/pipeline/answers.ts';
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { parseYaml } from '#proxy/toolkit/template/formats/yaml.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
@@ -19,7 +20,10 @@ export const resultBuilder = defineFilter({
           if (named !== undefined) return named;
           const result = parseYaml(text, { asTexts: true }) ?? '';
           if (result === '') return '';
-          return builtResults.find((known) => known === result) ?? 'unknown';
+          const parsed = builtResults.find((known) => known === result);
+          if (parsed !== undefined || ctx.response === null) return parsed ?? 'unknown';
+          const cause = rejection(scope, 503, 'the template has printed no known result');
+          return rejectUnlessTolerated(ctx, 'unknown', cause);
         });
       },
     };

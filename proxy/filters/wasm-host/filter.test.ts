@@ -443,3 +443,17 @@ it.each([
   while (order(admitted) === '') admitted++;
   expect([admitted, order(admitted), order(0)]).toEqual([places, 'wasmResult2', '']);
 });
+
+it.each([
+  [403, null, 'responded 403'],
+  [302, null, 'responded 302'],
+  [201, null, ' 201'],
+  [404, 'of the server', ' 404'],
+])('a module that sets %i on the response %s, and returns 0, gives `%s`', async (status, earlier, expected) => {
+  const bench = await benchOf(call('host_resp_set_status_code', status), returns(0));
+  const run = bench.send('/', {}, (ctx) => {
+    const body = new BufferBody(Buffer.from(earlier ?? ''));
+    if (earlier !== null) ctx.response = { status: 200, reason: '', headers: new HeaderList(), body };
+  });
+  expect(outcome(run)).toBe(expected);
+});

@@ -7,7 +7,7 @@
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import { hasRefused, isBlank, reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Background } from '#proxy/pipeline/background.ts';
 import {
   defineFilter,
@@ -223,12 +223,13 @@ class WasmHost implements FilterInstance<Result> {
     const refusal = this.refusal(program, ctx);
     if (refusal !== null) return refusal;
     ctx.response ??= { status: 200, reason: '', headers: new HeaderList(), body: null, isPlaceholder: true };
+    const wasBlank = isBlank(ctx.response);
     this.scope.count('runs');
     try {
       const code = withDecodedResponse(run, () => program.execute(run));
       const result = results[code];
       if (result === undefined) throw new Error(`\`wasm_run\` returned ${code}, which is not from 0 to 9`);
-      return result;
+      return result === '' && wasBlank && hasRefused(ctx) ? 'responded' : result;
     } catch (error) {
       if (error instanceof TimeLimitError) this.scope.count('timeouts');
       this.trouble(error);

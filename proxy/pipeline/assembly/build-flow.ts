@@ -3,6 +3,7 @@
 
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { type FilterLookup, outlookOf } from '#proxy/common/contract/logins/later-rules.ts';
+import { copyingNodes } from '#proxy/common/contract/units/copies.ts';
 import { type NodeContent, nodeName, stepResults } from '#proxy/common/contract/units/flow.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
@@ -110,6 +111,7 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBra
     return schema?.role === 'responder' && schema.answers !== undefined ? 'adaptor' : schema?.role;
   });
   const readers = readersByNode(nodes, roles);
+  const copying = copyingNodes(flow, deps.filterOf);
   return nodes.map(({ name, namespace, filter, jumps: mapped, schema, place }, index) => {
     const path = flow[index]?.path;
     const setPath = path === undefined ? undefined : compileBranchPath(path);
@@ -119,12 +121,12 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBra
       const next = nodes[index + 1];
       if (next !== undefined && jumps === null && filter.isHandledBy(next))
         jumps = new Map([[branchFailed, index + 1]]);
-      filter.isHandled = jumps?.has(branchFailed) === true;
     }
     const own = filter instanceof ParallelNode ? undefined : readers[index];
     const step = steps[index];
     if (step !== undefined) step.readers = own ?? [];
-    return { name, namespace, filter, step, place, jumps, schema, setPath, readers: own };
+    const keepsResponse = isInBranch || copying.has(flow[index] as NodeContent);
+    return { name, namespace, filter, step, place, jumps, schema, setPath, readers: own, keepsResponse };
   });
 }
 
@@ -157,7 +159,7 @@ function buildStep(node: NodeContent, deps: FlowDeps, isInBranch: boolean): Step
   if (createStep === undefined || namespace === defaultNamespace)
     throw new PipelineBuildError('flow', `the step ${name} cannot run in the namespace ${namespace}`);
   const sender = { name, namespace, filter: held.get(name)?.instance ?? null, jumps: null, schema: schemas.get(name) };
-  const call = new PipelineInstance({ ...pipeline, nodes: [sender], filters: [] });
+  const call = new PipelineInstance({ ...pipeline, nodes: [{ ...sender, keepsResponse: true }], filters: [] });
   const upstreams = Object.values(held.get(name)?.upstreams ?? {});
   try {
     return createStep({ node: { ...node, request }, call, upstreams, isInBranch, siblings });

@@ -281,10 +281,11 @@ export function failWithoutRequest(ctx: RequestContext): 'internalError' {
   return 'internalError';
 }
 
-/** Responds in place of the upstream. If another filter already made a response, only its status changes. */
+/** Responds in place of the upstream. If the flow tolerates the failure, a response of another filter keeps its body. */
 export function failCall(ctx: RequestContext, error: ProxyError): PoolFailure {
   const earlier = ctx.response;
-  if (earlier === null || earlier instanceof UpstreamResponse) {
+  const result = error instanceof RateLimitError ? 'shortCircuited' : resultOf(error);
+  if (earlier === null || earlier instanceof UpstreamResponse || !ctx.isTolerated(result)) {
     const head = { status: error.status, reason: '', headers: new HeaderList() };
     ctx.response = new UpstreamResponse(head, null, baseOf(earlier));
   } else {
@@ -293,11 +294,8 @@ export function failCall(ctx: RequestContext, error: ProxyError): PoolFailure {
   }
   ctx.fail(error);
   if (error.code === 'Overloaded') ctx.response?.headers.set('Retry-After', '1');
-  if (error instanceof RateLimitError && ctx.response !== null) {
-    error.addHeaders(ctx.response.headers);
-    return 'shortCircuited';
-  }
-  return resultOf(error);
+  if (error instanceof RateLimitError && ctx.response !== null) error.addHeaders(ctx.response.headers);
+  return result;
 }
 
 function resultOf(error: ProxyError): PoolFailure {

@@ -96,6 +96,11 @@ export function nodeName({ alias, filter }: Pick<NodeContent, 'alias' | 'filter'
   return alias || filter || 'parallel';
 }
 
+/** Whether the result is one of those that users assign to choose a way through the flow. They are no failures. */
+export function isChosenResult(result: string): boolean {
+  return /^result\d$/.test(result);
+}
+
 /** The request of a step in one line, such as `GET /users/{{ .item }} for each of .req.JSONBody`; `` for other nodes. */
 export function requestLine({ request, each, if: condition, reuse }: NodeContent): string {
   if (request === undefined) return '';

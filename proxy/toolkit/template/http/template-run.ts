@@ -2,7 +2,7 @@
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError, prefixedDetail } from '#proxy/protocols/exchange/error.ts';
-import { reject } from '#proxy/pipeline/answers.ts';
+import { reject, rejectUnlessTolerated } from '#proxy/pipeline/answers.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
 import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
@@ -21,7 +21,7 @@ import { Replay } from '../replay.ts';
 type UseOutput<R extends string> = (output: Output) => ResultOrToken<R>;
 
 interface FailureOptions {
-  /** Whether an existing response is kept when the template fails. */
+  /** Whether an existing response is kept when the template fails, if the flow tolerates that. */
   readonly keepsResponse: boolean;
 }
 
@@ -126,8 +126,8 @@ export function failBuild(
   const { code, status } = classify(error);
   const detail = error instanceof ProxyError ? error.detail : error.message;
   const cause = new ProxyError(code, prefixedDetail(`filter ${scope.name}: `, detail), { status });
-  if (ctx.response === null || !keepsResponse) reject(ctx, cause);
-  else ctx.addTag(cause.message);
+  if (keepsResponse) rejectUnlessTolerated(ctx, 'buildErr', cause);
+  else reject(ctx, cause);
 }
 
 function classify(error: Error): Pick<ProxyError, 'code' | 'status'> {
