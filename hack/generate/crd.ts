@@ -129,8 +129,8 @@ const conditions: Structural = {
 };
 
 /**
- * The default makes Helm and Flux wait for a new object. It is on the whole status, so it does not apply to a status that
- * an earlier release has written. No operator may be reading the kind of a feature, so the chart adds that default itself.
+ * The default makes Helm and Flux wait for a new object. It is on the whole status, so it does not apply to a stored
+ * status without the field. No operator may be reading the kind of a feature, so the chart adds that default itself.
  */
 function withGeneration({ feature }: ResourceKind, status: Structural): Structural {
   const description = 'Generation of the object that the status describes.';

@@ -16,23 +16,6 @@ it.each([
   expect(printed(...argv)).toContain(part);
 });
 
-it.each([
-  ['calling-functions', 'How a call is handled'],
-  ['own-code', 'Code from files'],
-  ['unit-tests', 'Unit tests'],
-  ['knative', 'Ingress for Knative'],
-  ['mqtt-pipelines', 'Pipelines'],
-  ['mqtt-from-mosquitto', 'Move from mosquitto'],
-  ['mqtt-one-machine', 'One proxy'],
-  ['mqtt-cluster', 'Several proxies'],
-  ['mqtt-protocol', 'Protocol'],
-  ['mqtt-sessions', 'Sessions'],
-  ['mqtt-api', 'HTTP interface'],
-  ['docs/guides/own-code.md', 'Code from files'],
-])('prints the page that now covers the former page %s', (name, heading) => {
-  expect(printed(name)).toContain(`\n## ${heading}\n`);
-});
-
 it('suggests a similar page, and reads no other file', () => {
   expect(() => printed('piplines')).toThrow('did you mean pipelines?');
   expect(() => printed('../README')).toThrow('there is no page');

@@ -11,24 +11,10 @@ import { lines } from './print.ts';
 
 /** Where the manual is, relative to this module: in the bundle, or in a checkout. */
 const places = ['../docs', '../../docs'];
-/** Pages that earlier releases had, and the pages that cover their topics now. Notes and old messages still use these names. */
-const mergedPages = new Map([
-  ['guides/calling-functions', 'guides/functions'],
-  ['guides/own-code', 'guides/inline-functions'],
-  ['guides/unit-tests', 'guides/inline-functions'],
-  ['guides/knative', 'guides/container-functions'],
-  ['guides/mqtt-pipelines', 'guides/mqtt'],
-  ['guides/mqtt-from-mosquitto', 'guides/mqtt'],
-  ['operations/mqtt-one-machine', 'operations/mqtt-storage'],
-  ['operations/mqtt-cluster', 'operations/mqtt-storage'],
-  ['reference/mqtt-protocol', 'reference/mqtt-broker'],
-  ['reference/mqtt-sessions', 'reference/mqtt-broker'],
-  ['reference/mqtt-api', 'reference/mqtt-broker'],
-]);
 const fillerWord =
   /^(a|an|the|how|do|does|can|i|my|is|are|to|of|in|on|for|from|with|when|why|what|get|want|use|using)$/;
-/** Pages for contributors, the index, and the list of past changes, which match many searches without answering them. */
-const rankedLast = /^(internals\/|README$|operations\/older-versions$)/;
+/** Pages for contributors and the index, which match many searches without answering them. */
+const rankedLast = /^(internals\/|README$)/;
 const maxResults = 8;
 const excerptLength = 110;
 
@@ -43,13 +29,11 @@ export function docsCommand(argv: readonly string[], { out }: Pick<Terminal, 'ou
   const read = (page: string): string => readFileSync(path.join(root, `${page}.md`), 'utf8');
   const asked = parseArguments({}, argv).words.join(' ').trim() || 'README';
   const wanted = simplified(asked.replace(/^docs\/|\.md$/g, ''));
-  const named = [...pages, ...mergedPages.keys()].filter(
-    (page) => simplified(page) === wanted || simplified(path.basename(page)) === wanted,
-  );
+  const named = pages.filter((page) => simplified(page) === wanted || simplified(path.basename(page)) === wanted);
   // The guide `cache` comes before the filter of that name.
   const [page] = named.toSorted((a, b) => a.split('/').length - b.split('/').length);
   if (page !== undefined) {
-    out(read(mergedPages.get(page) ?? page));
+    out(read(page));
     return 0;
   }
   const found = pages.flatMap((name) => search(name, read(name), asked) ?? []).toSorted((a, b) => b.score - a.score);
@@ -67,7 +51,7 @@ export function docsCommand(argv: readonly string[], { out }: Pick<Terminal, 'ou
   }
   const near = nearest(
     asked,
-    [...pages, ...mergedPages.keys()].map((each) => path.basename(each)),
+    pages.map((each) => path.basename(each)),
   );
   throw new SettingsError(
     `there is no page about ${asked}; ${near === null ? '`easegress docs` lists them' : `did you mean ${near}?`}`,

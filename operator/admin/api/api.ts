@@ -8,7 +8,6 @@ import type { Store } from '#operator/control/store.ts';
 import { objectStatuses } from '#operator/admin/traffic/easegress-status.ts';
 import { dataPage, type DataQuestion } from '#proxy/common/contract/reports/shared-data.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
-import { saysNoSharedData } from '#proxy/common/contract/older-messages.ts';
 import { customDataRoutes } from './custom-data-routes.ts';
 import { CustomData } from './custom-data.ts';
 import { ManifestFolder } from './folder.ts';
@@ -59,7 +58,7 @@ function wasmRoutes(askProxies: AskProxies): Route[] {
     if (page === undefined) {
       throw new Refusal(503, 'no proxy has answered; start one, or use `easegress wasm` for data over 512 KiB');
     }
-    if ('error' in page) throw new Refusal((page.isUnknown ?? saysNoSharedData(page.error)) ? 404 : 400, page.error);
+    if ('error' in page) throw new Refusal(page.isUnknown === true ? 404 : 400, page.error);
     return page.data;
   };
   return [

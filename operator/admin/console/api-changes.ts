@@ -26,8 +26,8 @@ export interface ChangeRow {
   readonly blamed: ObjectRef | null;
   /** The verdict is bad, less than 15 minutes old, and the errors have not stopped. */
   readonly isProblem: boolean;
-  /** The errors have lasted longer than the host's usual bursts, and have not stopped. Operators before 0.6 omit it. */
-  readonly isLasting?: boolean;
+  /** The errors have lasted longer than the host's usual bursts, and have not stopped. */
+  readonly isLasting: boolean;
   /** The change touches a protection or removes a route. Refused requests may be intended, so never advise a rollback. */
   readonly isProtective: boolean;
 }

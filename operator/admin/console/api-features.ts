@@ -82,8 +82,8 @@ export type FirewallRow = HitGroup & { readonly object: ObjectRef | null };
 
 export interface FirewallListing extends Listing<FirewallRow> {
   readonly coverage: Coverage;
-  /** How many requests the firewalls have inspected and skipped. Null if a proxy is too old to report these counts. */
-  readonly requests: { readonly inspected: number; readonly skipped: number } | null;
+  /** How many requests the firewalls have inspected and skipped. */
+  readonly requests: { readonly inspected: number; readonly skipped: number };
   /** Which firewalls have recently skipped requests, parts of requests or rules, and why. */
   readonly gaps: Listing<Trouble>;
 }

@@ -89,10 +89,10 @@ const problem = z.object({
 export type Problem = z.infer<typeof problem>;
 
 const meshService = z.object({
-  /** The first three fields mirror proxy/common/contract/units/mesh-unit.ts. An older operator does not send them. */
-  mode: z.string().default(''),
-  encrypted: z.enum(['all', 'some', 'none']).default('all'),
-  withoutSidecar: z.array(z.string()).default([]),
+  /** The first three fields mirror proxy/common/contract/units/mesh-unit.ts. */
+  mode: z.string(),
+  encrypted: z.enum(['all', 'some', 'none']),
+  withoutSidecar: z.array(z.string()),
   /** `namespace/name`. */
   name: z.string(),
   object: objectKey,
@@ -112,7 +112,7 @@ const meshCall = rate.extend({
   from: z.string(),
   to: z.string(),
   isCleartext: z.boolean(),
-  /** The highest P99 that any calling instance has reported. Null if the sidecars are too old to report it. */
+  /** The highest P99 that any calling instance has reported. Null if the caller only opened TCP connections. */
   p99Ms: ms.nullable(),
 });
 export type MeshCall = z.infer<typeof meshCall>;
@@ -124,29 +124,29 @@ export const topPage = z.object({
   restarts: z.array(z.string()).optional(),
   proxies: z.number(),
   /** Whether there is a port for proxies to serve. */
-  hasListeners: z.boolean().default(true),
+  hasListeners: z.boolean(),
   /** Requests to these proxies are missing from the stats. */
   missing: z.array(z.object({ who: z.string(), reason: z.string() })),
   /** Proxies that have disconnected in the last 15 minutes, newest first. */
-  gone: z.array(z.object({ proxy: z.string(), secondsAgo: z.number() })).default([]),
+  gone: z.array(z.object({ proxy: z.string(), secondsAgo: z.number() })),
   /** A proxy answered, but without some of its requests. */
   isPartial: z.boolean(),
   /** All listeners together, whatever the query selects. Null without requests in the last 15 minutes. */
   total: traffic.nullable(),
   problems: z.array(problem),
-  /** The verdicts on changes whose errors have not stopped, newest first. An older operator sends none. */
-  badChanges: z.array(z.object({ object: objectKey, text: z.string() })).default([]),
+  /** The verdicts on changes whose errors have not stopped, newest first. */
+  badChanges: z.array(z.object({ object: objectKey, text: z.string() })),
   /**
    * How many routes had requests in the last 15 minutes. `problems` only covers such routes. With `many`, only the busiest
-   * and slowest routes were compared with their history. An older operator omits this field.
+   * and slowest routes were compared with their history.
    */
-  activeRoutes: z.enum(['none', 'few', 'many']).default('few'),
+  activeRoutes: z.enum(['none', 'few', 'many']),
   /** Degraded live states. */
   live: statesPage,
   /** The first few unreadable files and objects that are not served as specified, and their total count. */
   broken: z.object({ objects: z.array(z.object({ object: objectKey, message: z.string() })), count: z.number() }),
-  /** The states of running MQTT brokers. An older operator sends neither these nor `mesh`. */
-  brokers: z.array(reportedState).default([]),
+  /** The states of running MQTT brokers. */
+  brokers: z.array(reportedState),
   /** The totals of the mesh, and the first few services with a fault or without a ready instance. */
   mesh: z
     .object({
@@ -155,11 +155,11 @@ export const topPage = z.object({
       isPartial: z.boolean(),
       troubled: z.array(meshService),
       troubledCount: z.number(),
-      /** Sorted and limited like `rows`. An older operator sends none. */
-      calls: z.array(meshCall).default([]),
+      /** Sorted and limited like `rows`. */
+      calls: z.array(meshCall),
       /** `callCount` counts all pairs of services with calls, and `failingCount` counts the pairs with failed calls. */
-      callCount: z.number().default(0),
-      failingCount: z.number().default(0),
+      callCount: z.number(),
+      failingCount: z.number(),
     })
     .nullable()
     .default(null),

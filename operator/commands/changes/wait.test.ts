@@ -20,14 +20,14 @@ interface Planned extends Partial<Pick<ChangeRow, 'isProtective'>> {
 const operatorStart = 1.8e12;
 
 function rowAt(second: number, { at, verdict, recoversAt = Infinity, ...plan }: Planned): ChangeRow {
-  const { isProtective = false, lastsFrom } = plan;
+  const { isProtective = false, lastsFrom = 0 } = plan;
   const time = operatorStart + at * 1000;
   const isJudged = second >= at + (verdict === 'bad' ? 2 : 60);
   const lists = { objects: [], moreObjects: 0, hosts: [], moreHosts: 0, blamed: null };
   const state = { verdict: isJudged ? verdict : 'watching', isProtective } as const;
   const isProblem = state.verdict === 'bad' && second < recoversAt;
-  const lasting = lastsFrom === undefined ? {} : { isLasting: isProblem && second >= lastsFrom };
-  return { id: '', namespace: '', time, lastEdit: time, text: '', isProblem, ...lists, ...state, ...lasting };
+  const isLasting = isProblem && second >= lastsFrom;
+  return { id: '', namespace: '', time, lastEdit: time, text: '', isProblem, ...lists, ...state, isLasting };
 }
 
 /** Returns the exit code, and after how many seconds it came. */

@@ -87,8 +87,7 @@ function decide(rows: readonly ChangeRow[], { now, waitedMs, gap }: Moment): Omi
   // A bad change whose errors stopped after a later edit has been repaired.
   const open = rows.filter((row) => row.verdict !== 'bad' || row.isProblem || row === newest);
   const bad = open.filter(({ verdict }) => verdict === 'bad');
-  // Older operators do not send `isLasting`.
-  if (bad.some(({ isLasting }) => isLasting !== false)) {
+  if (bad.some(({ isLasting }) => isLasting)) {
     if (waitedMs < settleMs || (newest?.verdict === 'watching' && now - newest.lastEdit < repairMs)) return null;
     if (gap === null && !rows.some(({ isProtective }) => isProtective))
       return { code: exitCodes.bad, message: 'Errors rose after the change.' };

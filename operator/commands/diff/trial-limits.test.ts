@@ -1,4 +1,4 @@
-// A RateLimiter that only logs is no protection, and older proxies must not enforce it.
+// A RateLimiter that only logs is no protection.
 
 import { expect, it } from 'vitest';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';

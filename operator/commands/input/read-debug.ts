@@ -25,7 +25,7 @@ const sessionRow = z.object({
   rejected: z.record(z.string(), z.array(z.string())),
 });
 
-/** A proxy's response. Older proxies do not respond. */
+/** A proxy's response. */
 const statsRow = z.object({
   session: z.string(),
   value: z
@@ -73,8 +73,7 @@ export interface OperatorPages {
   /** The address as the user gave it. */
   readonly address: string;
   readonly sessions: readonly z.infer<typeof sessionRow>[];
-  /** Null for an older operator, which does not query its proxies. */
-  readonly figures: readonly z.infer<typeof statsRow>[] | null;
+  readonly figures: readonly z.infer<typeof statsRow>[];
   readonly statuses: readonly z.infer<typeof statusRow>[];
   readonly files: readonly z.infer<typeof fileRow>[];
   /** Null if the operator runs alone and is therefore the leader. */
@@ -85,7 +84,7 @@ export interface OperatorPages {
 
 const pagesShape = z.object({
   sessions: z.array(sessionRow),
-  figures: z.array(statsRow).nullable(),
+  figures: z.array(statsRow),
   statuses: z.array(statusRow),
   files: z.array(fileRow).nullable(),
   others: z.array(replicaRow).nullable(),
@@ -97,9 +96,11 @@ const maxPageBytes = 256 * 1024 * 1024;
 
 export async function readOperator(address: string): Promise<OperatorPages> {
   const base = debugUrl(address);
-  const [sessions, statuses] = await Promise.all([readPage(base, 'sessions'), readPage(base, 'status')]);
-  const [others, led, files, figures] = await Promise.all(
-    ['replicas', 'leader', 'files', 'figures'].map((name) => readPage(base, name, { absent: null })),
+  const [sessions, statuses, figures] = await Promise.all(
+    ['sessions', 'status', 'figures'].map((name) => readPage(base, name)),
+  );
+  const [others, led, files] = await Promise.all(
+    ['replicas', 'leader', 'files'].map((name) => readPage(base, name, { absent: null })),
   );
   const read = pagesShape.safeParse({ sessions, figures, statuses, files, others, led });
   if (!read.success) throw new Error(`${base}/debug did not answer like an operator; does it have the same version?`);
@@ -107,7 +108,7 @@ export async function readOperator(address: string): Promise<OperatorPages> {
   return { address, ...pages, files: pages.files ?? [], leader: known === null || known.leading ? '' : known.leader };
 }
 
-/** The live states from the operator that knows the most proxies. Null if all operators are too old to provide them. */
+/** The live states from the operator that knows the most proxies. Null if no operator provides them. */
 export async function readStates(
   addresses: readonly string[],
   names: 'titles' | 'labels' = 'titles',

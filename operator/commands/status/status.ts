@@ -143,7 +143,7 @@ function proxyRows(operators: readonly OperatorPages[], checked: CheckResult | n
     }
   }
   for (const { address: operator, sessions, figures } of operators) {
-    const answers = new Map((figures ?? []).map(({ session, value }) => [session, value?.requests ?? null]));
+    const answers = new Map(figures.map(({ session, value }) => [session, value?.requests ?? null]));
     for (const { session, proxy, identity, build, version, wanted, quarantined, rejected } of sessions) {
       const state = quarantined ? 'quarantined' : version === wanted ? 'current' : 'behind';
       const requests = answers.get(session) ?? null;

@@ -163,7 +163,7 @@ function differences(claim: PortClaim, settings: PortSettings): readonly (keyof 
   );
 }
 
-/** Default of Easegress and of earlier versions. Accepted on ports that have the current default. */
+/** The default of Easegress, which stored objects state. Accepted on ports that have our default. */
 const formerKeepAlive = 60_000;
 
 function isFormerDefault(name: keyof PortSettings, claim: PortClaim, settings: PortSettings): boolean {

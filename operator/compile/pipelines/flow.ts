@@ -43,7 +43,6 @@ export function compileFlow(
   return { flow: flow.map((node) => contentOf(node, values, results)), diagnostics: check.found };
 }
 
-/** Fields that older proxies do not know are set only where they are used. */
 function contentOf(node: FlowNode, values: StepValues, results: ResultsByFilter): NodeContent {
   const { parallel } = node;
   // `path` has no effect outside a branch.

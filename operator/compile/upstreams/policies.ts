@@ -52,7 +52,7 @@ export function policyNamed<K extends Kind>(
   return policies.find((policy): policy is PolicyOf<K> => policy.kind === kind && policy.name === name);
 }
 
-/** For a filter without pools. An unknown name is only a warning, because earlier releases accepted it. */
+/** For a filter without pools. An unknown name is only a warning, because stored objects may have one. */
 export function forwarderRetry(
   { schema, spec }: { readonly schema: FilterSchema; readonly spec: Readonly<Record<string, unknown>> },
   policies: readonly ResiliencePolicy[],

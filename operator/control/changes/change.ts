@@ -72,7 +72,7 @@ export class Change {
   blame: Blame | null = null;
   summary: Summary | null = null;
   /** Counts how often the proxies were asked for traffic, and how often a response was missing or partial. */
-  readonly questions = { asked: 0, incomplete: 0, hasOlderProxy: false };
+  readonly questions = { asked: 0, incomplete: 0 };
 
   constructor(namespace: string, now: number) {
     this.namespace = namespace;

@@ -53,8 +53,6 @@ const verdictsOwner = { work: 'feature', feature: 'verdicts' } as const;
 const askMs = 1_000;
 /** Endpoints that changed up to this long before an edit count as having changed at the same time. */
 const endpointsSeconds = 15;
-/** The first minor version of the push protocol in which `hostTraffic` counts requests by when they began. */
-const questionSince = 23;
 
 export class ChangeHistory implements Disposable {
   readonly counts = { good: 0, bad: 0, unknown: 0 };
@@ -284,18 +282,16 @@ export class ChangeHistory implements Disposable {
     // response.
     const input = { number: ++this.questions, watches: watches.map(([, watch]) => watch.question(now)) };
     const { answers, missing } = readAnswers(await this.deps.askFleet(hostTrafficQuestion, input), hostTrafficAnswer);
-    const sums = sumHostTraffic(answers.flatMap((answer) => (isOlder(answer) ? [] : answer.value.hosts)));
+    const sums = sumHostTraffic(answers.flatMap(({ value }) => value.hosts));
     const active = watches.filter(([change, watch]) => change.active.has(watch));
     for (const [, watch] of active) watch.take(sums.get(watch.id) ?? noTraffic(watch.id), now);
     // A host is judged by the counts of its routes too, so all watches take their counts first.
     const units = this.deps.compiler.units();
     for (const [change, watch] of active) watch.judge(change.isProtective, (name) => units.get(name));
-    const hasOlderProxy = answers.some(isOlder) || missing.some(({ proxy }) => isOlder(proxy));
-    const isIncomplete = hasOlderProxy || missing.length > 0 || answers.some(({ value }) => value.isPartial);
+    const isIncomplete = missing.length > 0 || answers.some(({ value }) => value.isPartial);
     for (const { questions } of new Set(watches.map(([change]) => change))) {
       questions.asked++;
       questions.incomplete += Number(isIncomplete);
-      questions.hasOlderProxy ||= hasOlderProxy;
     }
   }
 
@@ -313,8 +309,4 @@ export class ChangeHistory implements Disposable {
     const objects = new Map([edit, ...watch.effect.editedBy.values()].map((object) => [keyOf(object), object]));
     this.deps.onBad(change, [...objects.values()]);
   }
-}
-
-function isOlder(proxy: { readonly protocol: string } | null | undefined): boolean {
-  return Number(proxy?.protocol.split('.')[1]) < questionSince;
 }

@@ -30,9 +30,7 @@ export function verdictText(change: Change, now: number, mayRead: (object: Objec
   if (!change.lacksProxies && change.summary.outcome === 'good' && change.unwatchedHosts > 0)
     return `The change cannot be judged, because there was no room to watch ${change.unwatchedHosts} of its ${counted(change.hostCount, 'host')}. Errors did not rise on the others.`;
   if (!change.lacksProxies) return summaryText(change, change.summary, hostOf(change.summary.watch));
-  return change.questions.hasOlderProxy
-    ? 'The change cannot be judged, because a proxy is too old to count requests by host. Upgrade all proxies.'
-    : 'The change cannot be judged, because not all proxies reported their requests.';
+  return 'The change cannot be judged, because not all proxies reported their requests.';
 }
 
 /**

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { Session } from '#operator/fleet/publish/sessions/session.ts';
 import { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import type { ToProxy } from '#proxy/common/contract/messages.ts';
+import { protocolVersion, type ToProxy } from '#proxy/common/contract/messages.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import { silent } from '#test/support/gateway/push-operator.ts';
@@ -51,7 +51,7 @@ class Fleet {
     const session = this.sessions.open(identity, { send, close: () => undefined }, () => Promise.resolve(null));
     if (session === null) throw new Error('there is room');
     this.open.set(name, session);
-    session.receive({ ...hello, protocol: { major: 1, minor: 3 }, proxy: name, unitKinds: [], filterKinds: [] });
+    session.receive({ ...hello, protocol: protocolVersion, proxy: name, unitKinds: [], filterKinds: [] });
   }
 
   /** Acknowledges the last change that the proxy was sent. */

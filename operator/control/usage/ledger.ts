@@ -37,7 +37,7 @@ const storedShape = z.object({
   /** The use of each budget. The name of this field is part of the stored format. */
   accounts: z.record(budgetIdShape, budgetUse),
   counted: z.record(z.string(), z.number()),
-  /** `previous` and `consumer` of each budget, in the order of their sorted IDs. Release 0.3 drops this field. */
+  /** `previous` and `consumer` of each budget, in the order of their sorted IDs. A stored ledger may lack this field. */
   details: z.array(z.tuple([z.number(), z.string()])).default([]),
 });
 

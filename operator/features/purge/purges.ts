@@ -25,8 +25,6 @@ interface KeptPurge {
   readonly sent: WeakSet<Session>;
 }
 
-/** Proxies with an older protocol have no cache. */
-const cacheSince = 12;
 const answerMs = 10_000;
 const catchUpMs = 1000;
 const maxFailures = 20;
@@ -101,7 +99,7 @@ export class Purges implements Disposable {
   }
 
   private deliver(purge: KeptPurge, open = this.deps.sessions.opened()): Promise<number | string>[] {
-    const missing = open.filter((session) => session.minor >= cacheSince && !purge.sent.has(session));
+    const missing = open.filter((session) => !purge.sent.has(session));
     return missing.map((session) => this.send(purge, session));
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Sessions } from './sessions/sessions.ts';
+import { protocolVersion } from '#proxy/common/contract/messages.ts';
 import { silent } from '#test/support/gateway/push-operator.ts';
 import { compiled, listenerUnit } from '#test/support/fixtures/units.ts';
 
@@ -20,10 +21,9 @@ describe('the applied version of a session', () => {
       close: () => undefined,
     };
     const session = sessions.open(identity, outlet, () => Promise.resolve(identity));
-    const protocol = { major: 1, minor: 0 };
     session?.receive({
       type: 'hello',
-      protocol,
+      protocol: protocolVersion,
       build: '',
       proxy: 'p',
       version: '',

@@ -13,7 +13,7 @@ import {
   ruleUnit,
   upstreamUnit,
 } from '#test/support/fixtures/units.ts';
-import { protocolVersion, type ToProxy } from '#proxy/common/contract/messages.ts';
+import { oldestMinor, protocolVersion, type ToProxy } from '#proxy/common/contract/messages.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import type { Session } from './sessions/session.ts';
@@ -66,7 +66,7 @@ function connect(sessions: Sessions, minor: number, units: Proxy['units'] = new 
   return { session, units, sent };
 }
 
-const older = protocolVersion.minor - 1;
+const older = oldestMinor;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('an older proxy', () => {

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
-import { PushClient } from '#test/support/clients/push-client.ts';
-import { sourceFor, startPushOperator, tokens } from '#test/support/gateway/push-operator.ts';
-import { fleetSince, maxAnswerBytes, maxQuestions, type ToProxy } from '#proxy/common/contract/messages.ts';
+import { sourceFor, startPushOperator } from '#test/support/gateway/push-operator.ts';
+import { maxAnswerBytes, maxQuestions, type ToProxy } from '#proxy/common/contract/messages.ts';
 import { Fleet } from '#proxy/runtime/main/fleet/fleet.ts';
 import { Questions } from './questions.ts';
 
@@ -28,23 +27,13 @@ describe('a question to all proxies', () => {
     expect(await ask('much')).toMatch(/^the answer has \d+ bytes; at most \d+ can be sent$/);
     expect(await ask('nothing')).toBe('this version of the proxy does not know the question nothing');
   });
-
-  it('is not sent to proxies with an older protocol', async () => {
-    await using operator = await startPushOperator();
-    await using client = new PushClient({ ...operator, token: tokens.default });
-    client.hello({ protocol: { major: 1, minor: fleetSince - 1 } });
-    await client.next('commit');
-    const [row] = await operator.sessions.askAll('figures', null, 10_000);
-    expect(row).toMatchObject({ value: null, error: 'this proxy has an older version; upgrade it' });
-    expect(client.messages.some(({ type }) => type === 'ask')).toBe(false);
-  });
 });
 
 describe('questions to one proxy', () => {
   function questions() {
     const clock = new FakeClock();
     const sent: ToProxy[] = [];
-    const asked = new Questions({ clock, send: (message) => void sent.push(message), minor: () => fleetSince });
+    const asked = new Questions({ clock, send: (message) => void sent.push(message) });
     return { clock, sent, asked };
   }
 

@@ -1,6 +1,6 @@
 // Questions to one proxy, each with a timeout. A question is rejected if the proxy does not answer or disconnects.
 
-import { fleetSince, maxQuestions, type ToOperator, type ToProxy } from '#proxy/common/contract/messages.ts';
+import { maxQuestions, type ToOperator, type ToProxy } from '#proxy/common/contract/messages.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 
 interface Waiting {
@@ -12,8 +12,6 @@ interface Waiting {
 export interface QuestionsDeps {
   readonly clock: Clock;
   readonly send: (message: ToProxy) => void;
-  /** Minor version of the protocol that the proxy speaks. */
-  readonly minor: () => number;
 }
 
 export class Questions {
@@ -32,8 +30,7 @@ export class Questions {
 
   /** Resolves with unvalidated JSON. */
   ask(question: string, input: unknown, ms: number): Promise<unknown> {
-    const { clock, send, minor } = this.deps;
-    if (minor() < fleetSince) return Promise.reject(new Error('this proxy has an older version; upgrade it'));
+    const { clock, send } = this.deps;
     if (this.waiting.size >= maxQuestions) {
       this.refused++;
       return Promise.reject(new Error(`the proxy has not answered ${maxQuestions} earlier questions yet`));

@@ -37,7 +37,6 @@ function pageOf(parts: readonly FleetState[]): StatesPage {
   return { proxies: proxiesOf(parts), states, truncated: isFull(topic, values) };
 }
 
-/** Older proxies do not support the query and are left out. */
 function partsOf(answers: readonly { readonly value: unknown }[]): FleetState[] {
   return answers.flatMap(({ value }) => {
     const values = readValues(fleetTopics.states, value);

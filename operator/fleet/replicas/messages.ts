@@ -21,10 +21,6 @@ import { refreshCall, refreshReply } from '#proxy/common/contract/reports/login-
 
 /** Minor: additions that an older side may ignore. */
 export const peerProtocol = { major: 1, minor: 2 } as const;
-/** The first minor version in which a leader understands `fleet`. */
-export const fleetSince = 1;
-/** The same for `refreshCall`. */
-export const refreshCallsSince = 2;
 export const peerPath = '/easegress.peers.v1/stream';
 
 /** A proxy with more than that many of either is reported as one that has applied nothing. */

@@ -11,16 +11,7 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 import { MessageDecoder } from '#proxy/common/contract/framing.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { PushStream } from '#proxy/common/process/push-client.ts';
-import {
-  fleetSince,
-  peerPath,
-  peerProtocol,
-  refreshCallsSince,
-  toReplica,
-  type FleetMessage,
-  type ToLeader,
-  type ToReplica,
-} from './messages.ts';
+import { peerPath, peerProtocol, toReplica, type FleetMessage, type ToLeader, type ToReplica } from './messages.ts';
 import type { FleetReport } from './report.ts';
 
 export interface PeerClientOptions {
@@ -80,7 +71,7 @@ export class PeerClient implements AsyncDisposable {
     this.link?.sendFleet(message);
   }
 
-  /** Returns false if the call was not sent: no leader is connected, the leader is too old, or the stream is full. */
+  /** Returns false if the call was not sent: no leader is connected or the stream is full. */
   sendRefreshCall(session: string, call: RefreshCall): boolean {
     return this.link?.sendRefreshCall(session, call) === true;
   }
@@ -148,8 +139,7 @@ class PeerLink {
   private readonly stream: PushStream<ToReplica>;
   private cancelGather: (() => void) | null = null;
   private state: 'waiting' | 'open' | 'full' | 'over' = 'waiting';
-  /** The leader's minor protocol version. An older leader does not send it. */
-  private minor = 0;
+  private isWelcomed = false;
 
   constructor(options: PeerClientOptions, { accepted, ...target }: LinkTarget) {
     const { identity, build, report, clock } = options;
@@ -172,7 +162,7 @@ class PeerLink {
         this.pump();
       },
       take: (message) => {
-        if (message.type === 'welcome') this.minor = message.protocol.minor;
+        if (message.type === 'welcome') this.isWelcomed = true;
         else if (message.type === 'refreshReply') options.onRefreshReply(message.session, message.reply);
         else options.onMessage(message);
       },
@@ -199,11 +189,11 @@ class PeerLink {
   }
 
   sendFleet(message: FleetMessage): void {
-    if (this.state === 'open' && this.minor >= fleetSince) this.send(message);
+    if (this.state === 'open' && this.isWelcomed) this.send(message);
   }
 
   sendRefreshCall(session: string, call: RefreshCall): boolean {
-    if (this.state !== 'open' || this.minor < refreshCallsSince) return false;
+    if (this.state !== 'open' || !this.isWelcomed) return false;
     this.send({ type: 'refreshCall', session, call });
     return true;
   }

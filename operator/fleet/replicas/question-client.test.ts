@@ -79,10 +79,10 @@ async function world(run: AsyncDisposableStack) {
   questions.others = client.ask;
   const servers = run.use(new AsyncDisposableStack());
   run.use(client);
-  const replica = async (host: string, { old = false } = {}): Promise<Sessions> => {
+  const replica = async (host: string): Promise<Sessions> => {
     const sessions = new Sessions({ log: silent, build: 'test', clock });
     const { askOwn } = new FleetQuestions(sessions, clock);
-    const handlers = new Map(old ? [] : [[questionPath, questionHandler({ askOwn, verifier, clock })]]);
+    const handlers = new Map([[questionPath, questionHandler({ askOwn, verifier, clock })]]);
     const certificate = () => authority.issue([]);
     servers.use(
       await startPushServer({ address: { host, port }, certificate, verifier, sessions, handlers, log: silent }),
@@ -156,9 +156,8 @@ describe('askFleet', () => {
   it.runIf(isLinux)('names the proxies and replicas that do not answer, and keeps the other answers', async () => {
     await using run = new AsyncDisposableStack();
     const { port, clock, state, own, ask, replica } = await world(run);
-    state.live = ['127.0.0.1', '127.0.0.12', '127.0.0.13'];
+    state.live = ['127.0.0.1', '127.0.0.13'];
     addProxy(own, 'a', () => 1);
-    await replica('127.0.0.12', { old: true });
     const asked = addProxy(await replica('127.0.0.1'), 'silent', () => undefined);
     const result = ask('q', null);
     await until('the silent proxy was asked', () => asked.length === 1);
@@ -166,7 +165,6 @@ describe('askFleet', () => {
     expect(values(await result)).toEqual({ a: 1 });
     expect(reasons(await result)).toEqual([
       'proxy silent: the proxy did not answer within 5000 ms',
-      `the operator replica at 127.0.0.12:${port}: it has an older version; upgrade it`,
       `the operator replica at 127.0.0.13:${port}: connect ECONNREFUSED 127.0.0.13:${port}`,
     ]);
   });

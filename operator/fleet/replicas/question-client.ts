@@ -131,7 +131,6 @@ class QuestionLink {
       windowBytes: 1024 * 1024,
       decoder: new MessageDecoder(toAsker),
       peer: 'it',
-      explain: (fault) => (fault === 404 ? 'it has an older version; upgrade it' : undefined),
       take: (message) => this.take(message),
       ended: (reason) => {
         this.cancelIdle?.();

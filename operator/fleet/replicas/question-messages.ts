@@ -2,8 +2,6 @@
 // frames and the same token as reports to the leader:
 //
 //   ask{id} ─▶     ◀─ answer{id} for each proxy     ◀─ done{id}
-//
-// A replica of an older release does not know the path and responds with 404.
 
 import { z } from 'zod';
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { openAuthority } from '#operator/fleet/identity/authority.ts';
-import type { ToProxy } from '#proxy/common/contract/messages.ts';
+import { protocolVersion, type ToProxy } from '#proxy/common/contract/messages.ts';
 import type { RefreshCall, RefreshReply } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { type Replica, startReplicas } from '#test/support/gateway/peer-replicas.ts';
 import { isLinux } from '#test/support/platform.ts';
@@ -24,7 +24,7 @@ function connect({ sessions }: Replica, name: string, audience = 'default') {
   const identity = { name, audiences: [audience], validForMs: null };
   const session = sessions.open(identity, outlet, () => Promise.resolve(identity));
   const self = { build: 'test', proxy: name, unitKinds: [], filterKinds: [] };
-  session?.receive({ type: 'hello', protocol: { major: 1, minor: 25 }, ...self, version: '', digest: '0-0' });
+  session?.receive({ type: 'hello', protocol: protocolVersion, ...self, version: '', digest: '0-0' });
   const send = (call: RefreshCall) => session?.receive({ type: 'refreshCall', call });
   const claim = () =>
     new Promise<RefreshReply>((resolve) => {

@@ -118,7 +118,7 @@ describe('an election', () => {
     expect(second.leading).toBe(true);
   });
 
-  it('ignores a stale Pod reference if the holder is from an older release', async () => {
+  it('ignores a stale Pod reference if the Lease has another holder', async () => {
     await using candidates = new Candidates();
     candidates.ended.add('pod-of-a');
     await candidates.join('a');

@@ -11,7 +11,7 @@ const path = (fields: object) => rule({ paths: [{ backendPool: { servers }, ...f
 const pool = (fields: object) => path({ backendPool: { servers, ...fields } });
 const filter = (kind: string, fields: object) => rawObject('Filter', { kind, ...fields });
 
-// The codes, and whether a warning refuses an edit, are those of earlier releases.
+// The codes, and whether a warning refuses an edit, must not change, or stored objects could become invalid.
 it.each([
   ['`methods`? It takes a list', path({ method: 'POST' }), 'MisspeltRestriction', true],
   ['`retryPolicy`? It takes the name of a `Retry` policy', pool({ retry: {} }), 'UnknownField', false],

@@ -31,12 +31,6 @@ import { refreshCall, refreshReply } from './reports/login-refreshes.ts';
 export const protocolVersion = { major: 1, minor: 28 } as const;
 /** The minor version of the last release. The operator serves proxies from this version on, including newer ones. */
 export const oldestMinor = 27;
-/** The first minor version that supports `tickets`. */
-export const ticketsSince = 1;
-/** The same for units over `maxUnitBytes`. */
-export const largeUnitsSince = 3;
-/** The same for `fleet` and `ask`. */
-export const fleetSince = 4;
 /** A proxy opens the stream with a POST to this path over TLS, with `authorization: Bearer <token>`. */
 export const streamPath = '/easegress.push.v1/stream';
 /** The name in an operator's certificate. Proxies expect it whichever address they connect to. */
@@ -55,7 +49,7 @@ export const maxQuestions = 16;
 /** An operator is stale once a watch that it needs has been failing for this long. */
 export const staleAfterMs = 30_000;
 
-/** What makes a replica a worse choice than another one. Since version 1.23. */
+/** What makes a replica a worse choice than another one. */
 const operatorHealth = z.object({
   /** How long a required watch has been failing; 0 unless the replica is stale. */
   staleMs: z.number().nonnegative(),

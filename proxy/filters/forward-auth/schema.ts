@@ -25,7 +25,6 @@ const maxTextLength = 8192;
 const poolDefaults = poolSchema.parse({});
 
 const protects = { protects: true };
-/** An older proxy rejects the filter, instead of asking the server without these fields. */
 
 export const maxForwardedBody = 16 * 1024 * 1024;
 
@@ -54,8 +53,7 @@ const spec = z.strictObject({
     .enum(['http', 'grpc'])
     .meta({ description: "`grpc` is Envoy's external authorization protocol, version 3. Default: `http`." })
     .optional()
-    .meta({ protects: true }),
-  // An older proxy ignores this field, so that routes with `ExternalAuth` keep working during an upgrade.
+    .meta(protects),
   envoy: flag(
     'The server was written for Envoy, so paths and headers are cleaned as by EnvoyEdge. `grpc` implies this.',
   ).optional(),
@@ -63,10 +61,10 @@ const spec = z.strictObject({
     .strictObject({ maxSize: integer('Maximum size in bytes. A larger body gets 413.', 1, maxForwardedBody) })
     .meta({ description: 'Also sends the body of the request to the server.' })
     .optional()
-    .meta({ protects: true }),
+    .meta(protects),
   contextExtensions: map(text('A text.', maxTextLength), 64, 'With `grpc`: constant values for the server, by name.')
     .optional()
-    .meta({ protects: true }),
+    .meta(protects),
   method: requiredText('Method of that request, or `$request_method`.', 32)
     .refine((method) => /^([A-Z]+|\$request_method)$/.test(method), { error: 'a method, such as `GET`' })
     .default('GET'),
@@ -77,12 +75,11 @@ const spec = z.strictObject({
     .optional()
     .meta(protects),
   copyHeaders: list(headerName('A header name.'), 64, 'Headers of a 2xx response to set in the admitted request.')
-    .meta({ protects: true })
+    .meta(protects)
     .default([]),
   copyAllHeaders: flag('Also copies all other headers, except those that describe the response itself.')
     .optional()
     .meta(protects),
-  // An older proxy ignores this field and copies the headers, which also keeps a client from forging them.
   removeOnly: flag(
     "With `copyAllHeaders`: removes the client's own copies of those other headers, but sets none.",
   ).optional(),

@@ -45,7 +45,7 @@ export function limitedEndOf(session: Session, spec: OidcSpec): number {
 }
 
 /**
- * Proxies before 0.8 do not write `loginAt`, and drop it when they refresh. They keep the session's last moment, which is
+ * Cookies from releases before 0.8 lack `loginAt`. They have the session's last moment, which is
  * a known time after the login. If nothing tells the time of the login, the result is 0, so that any limit ends the session.
  */
 export function loginTimeOf({ loginAt, until, refresh, idToken }: Session, spec: OidcSpec): number {

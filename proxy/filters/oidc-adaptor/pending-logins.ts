@@ -5,7 +5,7 @@
 //   BASE-browser-ID     proves at the callback that this browser began the login. Tabs that start together each set one
 //   BASE-browser        names one of those IDs on all paths, so that later logins reuse it instead of adding cookies
 //   BASE-login-N        eight cookies that logins take in turn. They hold a way back that is too long for `state`, and mark a
-//                       failed login. Proxies before 0.8 read only these
+//                       failed login
 //   BASE-target         a way back that is also too long for a login cookie. All logins of a browser share it
 
 import { randomBytes } from 'node:crypto';
@@ -32,8 +32,6 @@ const browserSeconds = 86_400;
 export const maxStateLength = 1024;
 /** Maximum bytes of the state and the way back in a login cookie. */
 const maxInlineBytes = 2112;
-/** The same if `state` has the whole way back, so that only older proxies need it in the cookie. */
-const maxRepeatedBytes = 768;
 const loginSlots = 8;
 const browserId = /^[\w-]{22}$/;
 /** The layout of a state's content: the browser's ID, the deadline, and then the compressed way back. */
@@ -115,7 +113,7 @@ export class PendingLogins {
 
   private store(login: Login, isTargetInState: boolean): string[] {
     const { state, target: whole } = login;
-    const room = (isTargetInState ? maxRepeatedBytes : maxInlineBytes) - state.length;
+    const room = isTargetInState ? 0 : maxInlineBytes - state.length;
     const target = shorterForms(whole).find((one) => Buffer.byteLength(JSON.stringify(one)) <= room) ?? '/';
     const attributes = `; Path=${this.callbackPath}; Max-Age=${loginMs / 1000}`;
     const cookie = `${this.loginName(state)}=${this.seal.seal('login', JSON.stringify({ ...login, target }))}${attributes}`;
@@ -158,7 +156,7 @@ export class PendingLogins {
 
 /**
  * Whether a login may be repeated by itself. A second attempt has a suffix, so that a browser without cookies does not
- * loop. States of 43 characters come from proxies before 0.8, and from restartingState().
+ * loop. States of 43 characters come from restartingState().
  */
 export function isFirstAttempt(state: string): boolean {
   return /^(?:[\w-]{43}|[\w-]{64,})$/.test(state);

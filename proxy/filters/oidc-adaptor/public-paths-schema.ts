@@ -33,7 +33,7 @@ const exactHost = requiredText('Host.', 253).refine(
   },
 );
 
-// An older operator ignores `hosts`, and would open a `path` beside it on every host. It refuses an entry without `path`.
+// An entry has either `path`, or `hosts` and `paths`. If a misspelt `hosts` could stand beside `path`, it would open every host.
 const entry = z
   .strictObject({
     ...pathFields,

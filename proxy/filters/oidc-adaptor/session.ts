@@ -9,15 +9,15 @@ export interface Session {
   readonly idToken: string;
   /** JSON in base64. */
   readonly userInfo: string;
-  /** The names of the claims of `idToken` that UserInfo has given too. Proxies before 0.8 do not write this field. */
+  /** The names of the claims of `idToken` that UserInfo has given too. Older cookies lack this field. */
   readonly sharedClaims?: readonly string[] | undefined;
-  /** When the user logged in. Use loginTimeOf(), because proxies before 0.8 do not write this field either. */
+  /** When the user logged in. Use loginTimeOf(), because older cookies lack this field. */
   readonly loginAt?: number;
   /** When the session expires unless it is refreshed, in milliseconds since 1970. */
   readonly until: number;
   /** The tokens are refreshed by the first request between `at` and `until`. */
   readonly refresh?: { readonly token: string; readonly at: number; readonly until: number };
-  /** Set until UserInfo has responded for these tokens. Proxies before 0.9 ignore this field. */
+  /** Set until UserInfo has responded for these tokens. */
   readonly pendingUserInfo?: PendingUserInfo | undefined;
 }
 

@@ -9,7 +9,7 @@ import {
 } from '#test/support/harness/pipeline-deps.ts';
 import { proxy } from './filter.ts';
 
-it('serves a unit of an older operator, which has no upstream for the mirror pool', () => {
+it('serves a unit from an old state folder, which has no upstream for the mirror pool', () => {
   const deps = new TestDeps(proxy);
   deps.upstreams.set('main', {
     name: 'main',

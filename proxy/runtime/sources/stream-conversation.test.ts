@@ -4,7 +4,13 @@ import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { silent } from '#test/support/gateway/push-operator.ts';
 import { endpointsUnit, ruleUnit } from '#test/support/fixtures/units.ts';
 import { encodeMessage } from '#proxy/common/contract/framing.ts';
-import { maxMessageBytes, type ToOperator, type ToProxy, type WireUnit } from '#proxy/common/contract/messages.ts';
+import {
+  protocolVersion,
+  maxMessageBytes,
+  type ToOperator,
+  type ToProxy,
+  type WireUnit,
+} from '#proxy/common/contract/messages.ts';
 import { StreamConversation, type Connection } from './stream-conversation.ts';
 
 const self = { name: 'p', build: 'b', unitKinds: ['rule'], filterKinds: ['Mock'] };
@@ -210,7 +216,7 @@ describe('an operator that is behind the proxy', () => {
   const cluster = 'c';
   const welcome = (seen: string): ToProxy => ({
     type: 'welcome',
-    protocol: { major: 1, minor: 1 },
+    protocol: protocolVersion,
     build: 'b',
     session: 's',
     asOf: { cluster, versions: { Ingress: seen } },

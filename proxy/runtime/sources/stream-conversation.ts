@@ -18,7 +18,7 @@ import {
   type ToProxy,
   type WireUnit,
 } from '#proxy/common/contract/messages.ts';
-import { type RefreshCall, refreshesSince } from '#proxy/common/contract/reports/login-refreshes.ts';
+import type { RefreshCall } from '#proxy/common/contract/reports/login-refreshes.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -66,8 +66,7 @@ export class StreamConversation {
   private readonly self: ProxySelf;
   private readonly log: Log;
   private connection: Connection | null = null;
-  /** The minor protocol version of the connected operator; -1 until its welcome. */
-  private operatorMinor = -1;
+  private isWelcomed = false;
   private collected: Collected | null = null;
   /** Serialises applies and the sending of tables. */
   private work: Promise<void> = Promise.resolve();
@@ -109,7 +108,7 @@ export class StreamConversation {
   /** Sends the hello, after any running apply has finished. */
   connected(connection: Connection): void {
     this.connection = connection;
-    this.operatorMinor = -1;
+    this.isWelcomed = false;
     this.collected = null;
     this.lastAsOf = null;
     this.enqueue(connection, () => {
@@ -153,7 +152,7 @@ export class StreamConversation {
         if (message.health !== undefined && connection.avoids?.(message.health) === true)
           return connection.fail('it is stale or cannot read some objects; trying other operators');
         this.takeHealth(message.health);
-        this.operatorMinor = message.protocol.minor;
+        this.isWelcomed = true;
         connection.welcomed();
         return this.sink.fleet?.connected(connection.localAddress?.());
       case 'health':
@@ -201,9 +200,8 @@ export class StreamConversation {
     return true;
   }
 
-  /** An older operator would end the stream at a message that it does not know. */
   private sendRefreshCall(call: RefreshCall): boolean {
-    if (this.connection === null || this.operatorMinor < refreshesSince) return false;
+    if (this.connection === null || !this.isWelcomed) return false;
     this.connection.send({ type: 'refreshCall', call });
     return true;
   }

@@ -1,5 +1,5 @@
-// The `memoryCache` of a pool. The first four fields come from Easegress. No field has a default value here, because
-// older proxies reject fields that they do not know.
+// The `memoryCache` of a pool. The first four fields come from Easegress. No field has a default value here, so
+// that a unit only contains the fields that the user has set.
 
 import { z } from 'zod';
 import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';

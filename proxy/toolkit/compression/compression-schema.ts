@@ -1,5 +1,5 @@
-// The field `compression` of the filters that forward requests. Only `minLength` has its default here: older proxies reject
-// the other fields, so they must stay out of units that do not set them.
+// The field `compression` of the filters that forward requests. Only `minLength` has its default here, so that a unit
+// only has the other fields if the user has set them.
 
 import { z } from 'zod';
 import { integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';

@@ -144,13 +144,13 @@ describe('the decision', () => {
     expect([latest().verdict, text()]).toEqual(['unknown', expect.stringContaining('nearly stopped')]);
   });
 
-  it('cannot clear a change while a proxy is too old, but can still blame one', async () => {
+  it('cannot clear a change while a proxy is silent, but can still blame one', async () => {
     const { apply, run, latest, text, missing, proxy } = gateway(site());
-    missing.push({ who: 'proxy b', reason: 'unknown question', proxy: { ...proxy, protocol: '1.21' } });
+    missing.push({ who: 'proxy b', reason: 'no answer', proxy });
     await run(10);
     apply(swapped);
     await run(60);
-    expect([latest().verdict, text()]).toEqual(['unknown', expect.stringContaining('too old')]);
+    expect([latest().verdict, text()]).toEqual(['unknown', expect.stringContaining('not all proxies')]);
     apply(site());
     await run(2, all);
     expect(latest().verdict).toBe('bad');

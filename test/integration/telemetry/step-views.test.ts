@@ -1,4 +1,4 @@
-// What the console, traces, `explain`, `diff` and older proxies make of steps. The steps are attached to an Ingress.
+// What the console, traces, `explain` and `diff` make of steps. The steps are attached to an Ingress.
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { allRights, type Rights } from '#operator/admin/console/access/viewer.ts';

@@ -108,7 +108,7 @@ describe('conditions on an API server', () => {
     const rules = [{ paths: [{ pathPrefix: '/', backend: 'hello' }] }];
     await namespace.put('HTTPServer', 'web', { className: 'other', port: gateway.port, rules });
     await until('they are gone', async () => (await programmed(namespace, 'HTTPServer', 'web')) === 'nothing');
-    // The other class has an older operator, which leaves the default observedGeneration in place.
+    // The other class has no operator, so the default observedGeneration stays in place.
     await writeStatus(namespace, 'HTTPServer', 'web', { conditions: [] });
     await expect.poll(async () => (await namespace.get('HTTPServer', 'web'))['status']).toEqual({ conditions: [] });
     await until('nothing is left to write', () => quiet(operator));

@@ -9,8 +9,8 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { type DaySettings, parseSteps } from './plan.ts';
 
-/** 0.9.0. */
-const previousRelease = 'ee5c29ff8';
+/** 0.10.0. */
+const previousRelease = '453379b7b';
 const root = path.join(import.meta.dirname, '../../..');
 
 const { values } = parseArgs({

@@ -3,7 +3,14 @@
 
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { encodeMessage, MessageDecoder } from '#proxy/common/contract/framing.ts';
-import { operatorName, streamPath, toProxy, type ToOperator, type ToProxy } from '#proxy/common/contract/messages.ts';
+import {
+  protocolVersion,
+  operatorName,
+  streamPath,
+  toProxy,
+  type ToOperator,
+  type ToProxy,
+} from '#proxy/common/contract/messages.ts';
 
 export interface PushClientOptions {
   readonly port: number;
@@ -58,9 +65,8 @@ export class PushClient implements AsyncDisposable {
   }
 
   hello(fields: Partial<Extract<ToOperator, { type: 'hello' }>> = {}): void {
-    const protocol = { major: 1, minor: 0 };
     const self = { build: 'test', proxy: 'test', unitKinds: [], filterKinds: [] };
-    this.send({ type: 'hello', protocol, ...self, version: '', digest: '0-0', ...fields });
+    this.send({ type: 'hello', protocol: protocolVersion, ...self, version: '', digest: '0-0', ...fields });
   }
 
   /**

@@ -1,5 +1,6 @@
 // Operator replicas on real sockets. The test decides which replica is the leader.
 
+import { protocolVersion } from '#proxy/common/contract/messages.ts';
 import { newHolderIdentity } from '#operator/kubernetes/election/holder.ts';
 import { peerPath } from '#operator/fleet/replicas/messages.ts';
 import { startPeers, type Peers } from '#operator/fleet/replicas/peers.ts';
@@ -110,9 +111,8 @@ export class Replica {
     };
     const identity = { name, audiences: ['default'], validForMs: null };
     const session = this.sessions.open(identity, outlet, () => Promise.resolve(identity));
-    const protocol = { major: 1, minor: 0 };
     const self = { build: 'test', proxy: name, unitKinds: [], filterKinds: [] };
-    session?.receive({ type: 'hello', protocol, ...self, version: '', digest: '0-0' });
+    session?.receive({ type: 'hello', protocol: protocolVersion, ...self, version: '', digest: '0-0' });
     return () => session?.receive({ type: 'ack', version, rejected: [] });
   }
 }

@@ -62,7 +62,7 @@ export function judgedGateway(...initial: Fields[]) {
   const clock = new FakeClock();
   const now = (ms = clock.now()): number => ms / 1000;
   const table = new HostTrafficTable({ now, timer: clock.timer, maxHosts: 100, dropped: () => {} });
-  const proxy = { proxy: 'a', session: 'a', replica: '', build: '', protocol: '1.23' };
+  const proxy = { proxy: 'a', session: 'a', replica: '', build: '', protocol: '1.27' };
   const missing: MissingAnswer[] = [];
   const askFleet: AskFleet = (_, input) => {
     const value = { hosts: table.answer(hostTrafficQuery.parse(input)), isPartial: false };

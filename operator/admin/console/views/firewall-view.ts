@@ -35,7 +35,7 @@ export async function listHits(
     sums.set(key, { ...group, object: objectOf(unit), count: group.count + (sums.get(key)?.count ?? 0) });
   }
   const requests = { inspected: 0, skipped: 0 };
-  for (const { filter, inspected, skipped } of answers.flatMap(({ value }) => value.inspections ?? [])) {
+  for (const { filter, inspected, skipped } of answers.flatMap(({ value }) => value.inspections)) {
     if (unitOf(filter) === undefined) continue;
     requests.inspected += inspected;
     requests.skipped += skipped;
@@ -45,7 +45,7 @@ export async function listHits(
   return {
     ...pageOf(rows, query, (row) => row),
     coverage: coverageOf({ proxies: answers.length, missing, isPartial }, context.rights),
-    requests: answers.every(({ value }) => value.inspections !== undefined) ? requests : null,
+    requests,
     gaps: firstTroubles(
       troubles.filter(({ kind, unit }) => kind === firewallStateKind || (kind === unreportedKind && units.has(unit))),
     ),

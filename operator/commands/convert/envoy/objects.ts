@@ -64,7 +64,7 @@ export class ObjectWriter {
     const add = (prefix: string, steps: readonly Step[]): void => {
       if (steps.length > 0) this.globalFilter({ ...gateway, name: `${prefix}-${gateway.name}` }, gateway, '', steps);
     };
-    // In older proxies `$easegress_route` is empty. The last condition makes them refuse all requests instead of none.
+    // If `$easegress_route` is empty, no closure can match. The last condition then refuses all requests instead of none.
     const closures = [...this.closures, { value: '$easegress_route', not: true }].map((condition) => [condition]);
     if (this.plan.exposures.get(gateway)?.isClosed === true) add('closed', [closedStep]);
     else if (this.closures.length > 0) add('closed', [refusal('closed', closures)]);

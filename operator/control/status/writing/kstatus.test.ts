@@ -1,8 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { rawObject } from '#test/support/fixtures/objects.ts';
-import { WriterWorld } from '#test/support/kubernetes/fakes/writer-world.ts';
 import type { Condition } from '../conditions.ts';
 import { withKstatus } from './kstatus.ts';
 import { conditionsBody } from './status-body.ts';
@@ -49,7 +46,7 @@ describe.each(['HTTPServer', 'Pipeline'])('observedGeneration of a %s', (kind) =
     expect(conditionsBody(conditions, { ...about, present })).toEqual({ ...older, observedGeneration });
   });
 
-  it('causes no write to a status of an earlier release', () => {
+  it('causes no write to a stored status without that field', () => {
     expect(conditionsBody(conditions, { ...about, present: older })).toBeNull();
   });
 });
@@ -62,12 +59,4 @@ it('overrules the Reconciling of a class whose proxies do not run a shared objec
     { type: 'Programmed', status: 'True' },
     { type: 'Reconciling', status: 'False' },
   ]);
-});
-
-it('leaves observedGeneration out if the CRD lacks it', async () => {
-  using world = new WriterWorld([rawObject('HTTPServer', 'web', { port: 8080 })]);
-  world.refusals.push(new ApiError(500, { message: '.status.observedGeneration: field not declared in schema' }));
-  world.ack();
-  for (let step = 0; step < 3; step++) await world.settle(60_000);
-  expect(Object.keys(world.statusOf('HTTPServer/default/web'))).toEqual(['conditions']);
 });

@@ -96,10 +96,6 @@ export class StatusAttempts {
   private readonly manager: string;
   private readonly tracks = new Map<string, Track>();
   private since: number;
-  /** CRDs from an older bundle have only per-class conditions, and refuse others. */
-  private summed = true;
-  /** Kinds whose CRD has refused `status.observedGeneration`. */
-  private readonly withoutGeneration = new Set<string>();
   /** Whether the status of any object has had an entry of another class. */
   private hasSeenOtherClass = false;
 
@@ -180,8 +176,7 @@ export class StatusAttempts {
     const own = withKstatus(status.conditions, kind);
     const mayYield = this.hasSeenOtherClass && !hasOneClass(kind) && hasErrors(own) && !isNeeded(looked.key);
     const conditions = mayYield ? withoutRoute(own, others) : own;
-    const hasGeneration = 'observedGeneration' in present.status || !this.withoutGeneration.has(object.kind);
-    const about = { kind, className, present: present.status, now: wallClock(), summed: this.summed, hasGeneration };
+    const about = { kind, className, present: present.status, now: wallClock() };
     const { fields } = status;
     if (fields === null) return nothing;
     const body = conditionsBody(conditions, { ...about, fields });
@@ -200,7 +195,7 @@ export class StatusAttempts {
     return wait > 0 ? later(wait) : this.apply(looked, body, conditions === own ? status.conditions : status);
   }
 
-  /** Without this, Helm would wait forever for an object whose class has an older operator, or none. */
+  /** Without this, Helm would wait forever for an object whose class has no operator. */
   private clearDefault({ object, present, track }: Looked): Attempt {
     const { kinds, client } = this.options;
     const kind = kinds.get(object.kind);
@@ -280,12 +275,6 @@ export class StatusAttempts {
       } catch (error) {
         // An API server restored from a backup has lost the version that it returned, and no watch will deliver it.
         if (error instanceof ApiError && error.status === 409) track.answer = null;
-        if (error instanceof ApiError && error.message.includes('.status.conditions: field not declared')) {
-          this.summed = false;
-        }
-        if (error instanceof ApiError && error.message.includes('.status.observedGeneration: field not declared')) {
-          this.withoutGeneration.add(looked.object.kind);
-        }
         if (error instanceof ApiError) failed?.(error);
         throw error;
       } finally {

@@ -30,10 +30,6 @@ interface About {
   readonly present: Mapping;
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** Whether the kind's CRD has `conditions` next to `classes`. */
-  readonly summed?: boolean;
-  /** Whether the kind's CRD has `status.observedGeneration`. */
-  readonly hasGeneration?: boolean;
   /** The rest of `status`, for kinds that have more than conditions. */
   readonly fields?: Mapping | undefined;
 }
@@ -41,7 +37,7 @@ interface About {
 /** The `status` to apply, or null if it is up to date. */
 export function conditionsBody(
   conditions: readonly Condition[],
-  { kind, className, present, now, summed = true, hasGeneration = true, fields }: About,
+  { kind, className, present, now, fields }: About,
 ): Mapping | null {
   const before = presentConditions(kind, className, present);
   const time = `${new Date(now).toISOString().slice(0, 19)}Z`;
@@ -52,7 +48,7 @@ export function conditionsBody(
     return { ...condition, message, lastTransitionTime: kept ? former.lastTransitionTime : time };
   });
   const generation = Math.max(...written.map(({ observedGeneration }) => observedGeneration));
-  const observed = hasGeneration ? { observedGeneration: generation } : {};
+  const observed = { observedGeneration: generation };
   // A status without the field gets it with its next change, so that an upgrade does not write to every object.
   const same = sameConditions(before, written) && (present['observedGeneration'] ?? generation) === generation;
   if (hasOneClass(kind)) {
@@ -67,12 +63,12 @@ export function conditionsBody(
   const summary = others.length === 0 ? shown : [...shown, ...overruled(current, shown)];
   const stored = mappingsIn(present['ancestors']);
   const ancestors = fields && mergedAncestors(mappingsIn(fields['ancestors']), stored, { generation, time });
-  if (same && sameValue(ancestors ?? stored, stored) && (!summed || !decides || agree(current, summary))) return null;
+  if (same && sameValue(ancestors ?? stored, stored) && (!decides || agree(current, summary))) return null;
   return {
     ...observed,
     ...(ancestors && { ancestors }),
     classes: [{ className, conditions: written }],
-    ...(summed ? { conditions: summary } : {}),
+    conditions: summary,
   };
 }
 

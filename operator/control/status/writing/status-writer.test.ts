@@ -261,18 +261,6 @@ describe('conditions of an object that several classes use', () => {
       conditions: Array.from({ length: 3 }, () => expect.objectContaining({ status: 'True', message: 'theirs' })),
     });
   });
-
-  it('are written per class if the CRD is from an older bundle', async () => {
-    using world = new WriterWorld([hello()]);
-    const message = 'failed to create typed patch object: .status.conditions: field not declared in schema';
-    world.refusals.push(new ApiError(500, { message }));
-    world.ack();
-    await world.settle(60_000);
-    expect(world.sent.at(-1)?.body.status).toEqual({
-      observedGeneration: 1,
-      classes: [expect.objectContaining({ className: 'easegress' })],
-    });
-  });
 });
 
 describe('a failing API server', () => {

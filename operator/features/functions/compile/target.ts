@@ -51,8 +51,7 @@ function ownRevisions(read: Reader, object: TypedObject<'FunctionSpec'>) {
   const { namespace, spec } = object;
   const isInline = spec.runtime === 'inline';
   return currentShares(read, object).map((share) => {
-    // An older proxy ignores `lost`. The pool has no servers, so such a proxy cannot run another revision's code
-    // instead.
+    // The pool has no servers, so a lost revision can never run another revision's code.
     if (share.lost === true) return { ...share, pool: unlimited };
     const service = isInline
       ? runnerService(read.get(functionOptions, '').release)

@@ -207,8 +207,7 @@ export class ClusterBackend implements Backend {
     const failures = (former?.failures ?? 0) + 1;
     // A lagging watch can cause these errors briefly.
     const mayPass = (error.status === 404 || error.status === 409) && failures < 5;
-    // A failure to annotate the function is not reported: it runs anyway, and roles of earlier releases forbid that
-    // write.
+    // A failure to annotate the function is not reported, because it runs anyway.
     const problem = mayPass || write.kind === 'FunctionSpec' ? null : problemOf(write, error);
     if (problem !== null && former?.problem?.reason !== problem.reason) {
       log.warn({ object: key, reason: problem.message }, 'the API server refused an object of a function');

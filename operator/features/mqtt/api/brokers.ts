@@ -13,7 +13,6 @@ import {
 import {
   locateAnswer,
   mqttAnswer,
-  mqttSince,
   type LocateAnswer,
   type MqttAction,
   type MqttOutcome,
@@ -49,13 +48,13 @@ export async function askBrokers(questions: Questions, object: string, action: M
 }
 
 async function choose(questions: Questions, object: string): Promise<Located[]> {
-  const locate = async (input: object): Promise<{ running: Located[]; unknown: MissingAnswer[] }> => {
+  const locate = async (input: object): Promise<{ running: Located[]; unknown: readonly MissingAnswer[] }> => {
     const { answers, missing } = readAnswers(await questions.askFleet('mqttLocate', input), locateAnswer);
     const running = answers.flatMap(({ value, ...proxy }) => (value === null ? [] : { ...proxy, value }));
     // A proxy that switches replicas is briefly listed twice.
     return {
       running: [...new Map(running.map((one) => [one.value.instance, one])).values()],
-      unknown: missing.filter(mayRunBroker),
+      unknown: missing,
     };
   };
   let { running, unknown } = await locate({ object });
@@ -70,10 +69,6 @@ async function choose(questions: Questions, object: string): Promise<Located[]> 
   if (unknown.length > 0) throw nothingDone(unknown.map(({ who, reason }) => `${who}: ${reason}`));
   if (alone.length === 0) throw nothingDone([`no proxy runs MQTTProxy ${object} (\`easegress status\` says why)`]);
   return alone;
-}
-
-function mayRunBroker({ proxy }: MissingAnswer): boolean {
-  return proxy === null || Number(proxy.protocol.split('.')[1]) >= mqttSince;
 }
 
 function nothingDone(faults: readonly string[]): Refusal {

@@ -58,7 +58,7 @@ function world() {
     get: (key: string) => (key === 'MQTTProxy/default/devices' ? {} : undefined),
   } as MqttApiDeps['store'];
   const routes = mqttRoutes({ store, questions });
-  const connect = (sessions: Sessions, proxy: Fleet, minor: number = protocolVersion.minor): void => {
+  const connect = (sessions: Sessions, proxy: Fleet): void => {
     const send = (message: ToProxy): boolean => {
       if (message.type !== 'ask') return true;
       const { id, question, input } = JSON.parse(JSON.stringify(message)) as typeof message;
@@ -71,7 +71,7 @@ function world() {
     const identity = { name: 'edge', audiences: ['default'], validForMs: null };
     const session = sessions.open(identity, { send, close: () => {} }, () => Promise.resolve(identity));
     const self = { build: 'test', proxy: 'edge', unitKinds: [], filterKinds: [], version: '', digest: '0-0' };
-    session?.receive({ type: 'hello', protocol: { ...protocolVersion, minor }, ...self });
+    session?.receive({ type: 'hello', protocol: protocolVersion, ...self });
   };
   const call = async (method: string, body: unknown, query = {}): Promise<unknown> => {
     const text = typeof body === 'string' ? body : JSON.stringify(body);
@@ -116,13 +116,12 @@ describe('publishing over HTTP', () => {
     expect(got.map(({ length }) => length)).toEqual([1, 1]);
   });
 
-  it('does nothing while a proxy that may have subscribers is silent, but ignores older proxies', async () => {
+  it('does nothing while a proxy that may have subscribers is silent', async () => {
     const { own, connect, call, clock } = world();
     const store = newStore();
     const got = subscribe(store, 'one');
     const failing = newProxy(null);
     failing.answersTo('mqttLocate', broken);
-    connect(own, failing, 13);
     expect(await call('POST', message)).toMatch(/^503 no proxy runs MQTTProxy default\/devices/);
     connect(own, newProxy(store));
     expect(await call('POST', message)).toEqual({ subscribed: true });

@@ -37,7 +37,7 @@ it.each([
   [{}, 'refuse', true, undefined],
   [{ sessions: { whenQueueFull: 'refuse' }, whenForbidden: 'disconnect' }, 'refuse', undefined, true],
   [{ sessions: { whenQueueFull: 'dropOldest' } }, 'dropOldest', undefined, undefined],
-])('gives %j a value of whenQueueFull that older proxies know', (spec, ...expected) => {
+])('compiles the limits of %j', (spec, ...expected) => {
   const { units } = compiled([broker('iot/a', spec)]);
   const [service] = units.flatMap((unit) => (unit.kind === 'broker' ? [unit.content.service] : []));
   expect([service?.limits.whenQueueFull, service?.limits.skipsAbsent, service?.closesOnForbidden]).toEqual(expected);

@@ -12,7 +12,6 @@ import {
   unitHash,
 } from '#test/support/fixtures/units.ts';
 import {
-  largeUnitsSince,
   maxLargeUnitBytes,
   maxMessageBytes,
   protocolVersion,
@@ -62,21 +61,6 @@ describe('a unit that is too large for one message', () => {
     await sink.until(() => sink.applied.length === 2);
     expect(sink.units.get('pipeline/large')).toMatchObject({ hash: moved.hash, content: moved.content });
     expect(operator.sessions.large.sent).toBe(sent);
-  });
-
-  it('is refused for proxies that speak an older protocol, which get everything else', async () => {
-    await using operator = await startPushOperator();
-    operator.sessions.publish(delta([...route, large(text)]));
-    await using client = new PushClient({ ...operator, token: tokens.default });
-    client.hello({ protocol: { major: 1, minor: largeUnitsSince - 1 } });
-    const { version } = await client.next('commit');
-    const names = client.messages.flatMap((message) => (message.type === 'units' ? message.units : []));
-    expect(names.map(({ name }) => name).toSorted()).toEqual(route.map(({ name }) => name).toSorted());
-    client.send({ type: 'ack', version, rejected: [] });
-    const [session] = operator.sessions.acks().sessions;
-    const [finding] = session?.rejected.get('pipeline/large') ?? [];
-    expect(finding).toMatchObject({ code: 'UnsupportedByProxy', object: { name: 'web' } });
-    expect(finding?.message).toMatch(/older version.*upgrade the proxy/);
   });
 
   it('is refused for all proxies if it exceeds the limit for large units', async () => {

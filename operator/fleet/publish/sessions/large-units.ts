@@ -6,14 +6,7 @@
 // cache.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import {
-  largeUnitsSince,
-  maxUnitBytes,
-  type LargeContent,
-  type ToProxy,
-  type WireUnit,
-} from '#proxy/common/contract/messages.ts';
+import { maxUnitBytes, type LargeContent, type ToProxy, type WireUnit } from '#proxy/common/contract/messages.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 
@@ -23,16 +16,6 @@ const maxKeptSize = 64 * 1024 * 1024;
 
 export function isLarge({ bytes }: CompiledUnit): boolean {
   return bytes > maxUnitBytes;
-}
-
-/** Why the unit cannot be sent to a proxy with this minor protocol version; null if it can. */
-export function tooLargeFor(compiled: CompiledUnit, minor: number): Diagnostic | null {
-  if (!isLarge(compiled) || minor >= largeUnitsSince) return null;
-  const { unit, bytes } = compiled;
-  const message =
-    `the compiled ${unit.kind} has ${bytes} bytes; this proxy has an older version, which accepts ${maxUnitBytes} at ` +
-    'most; upgrade the proxy';
-  return diagnostic('UnsupportedByProxy', unit.origins[0] ?? { kind: '', namespace: '', name: '' }, '', message);
 }
 
 export class LargeUnits {

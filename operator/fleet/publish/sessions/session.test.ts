@@ -11,7 +11,13 @@ import {
   ruleUnit,
   upstreamUnit,
 } from '#test/support/fixtures/units.ts';
-import { maxLargeUnitBytes, protocolVersion, type ToOperator, type ToProxy } from '#proxy/common/contract/messages.ts';
+import {
+  maxLargeUnitBytes,
+  oldestMinor,
+  protocolVersion,
+  type ToOperator,
+  type ToProxy,
+} from '#proxy/common/contract/messages.ts';
 import { sessionTimes, type Session } from './session.ts';
 import { Sessions } from './sessions.ts';
 import type { VerifiedIdentity } from '../verifier.ts';
@@ -311,9 +317,9 @@ describe('the secret of session tickets', () => {
     filterKinds: [],
   });
 
-  function fleet(): { readonly sessions: Sessions; readonly join: (minor: number, audience?: string) => ToProxy[] } {
+  function fleet(): { readonly sessions: Sessions; readonly join: (audience?: string, minor?: number) => ToProxy[] } {
     const sessions = new Sessions({ log: silent, build: 'b', clock: new FakeClock() });
-    const join = (minor: number, audience = 'default'): ToProxy[] => {
+    const join = (audience = 'default', minor: number = protocolVersion.minor): ToProxy[] => {
       const sent: ToProxy[] = [];
       const who = { ...identity, audiences: [audience] };
       const outlet = { send: (message: ToProxy) => sent.push(message) > 0, close: () => {} };
@@ -328,10 +334,10 @@ describe('the secret of session tickets', () => {
 
   it('goes to all proxies of a fleet, including those that connect later', () => {
     const { sessions, join } = fleet();
-    const early = join(1);
+    const early = join();
     expect(secretsIn(early)).toEqual([]);
     sessions.shareTickets({ epoch: 3, bytes: Buffer.alloc(32, 1) });
-    const late = join(1);
+    const late = join();
     expect(late.map(({ type }) => type).slice(0, 1)).toEqual(['welcome']);
     expect(secretsIn(early)).toHaveLength(1);
     expect(secretsIn(late)).toEqual(secretsIn(early));
@@ -344,16 +350,28 @@ describe('the secret of session tickets', () => {
     const { sessions, join } = fleet();
     const bytes = Buffer.alloc(32, 1);
     sessions.shareTickets({ epoch: 3, bytes });
-    const secrets = [...secretsIn(join(1)), ...secretsIn(join(1, 'edge')), bytes.toString('base64')];
+    const secrets = [...secretsIn(join()), ...secretsIn(join('edge')), bytes.toString('base64')];
     expect(new Set(secrets).size).toBe(3);
   });
 
-  it('is not sent to a proxy whose protocol does not support it', () => {
+  it('is not sent before the welcome, nor is anything else', () => {
+    const { sessions } = fleet();
+    const sent: ToProxy[] = [];
+    const outlet = { send: (message: ToProxy) => sent.push(message) > 0, close: () => {} };
+    const session = sessions.open(identity, outlet, () => Promise.resolve(identity));
+    sessions.shareTickets({ epoch: 3, bytes: Buffer.alloc(32, 1) });
+    session?.sendTickets();
+    session?.sendHealth();
+    session?.sendFleet('rates', { values: {}, proxies: 1 });
+    expect([session?.phase, sent]).toEqual(['hello', []]);
+  });
+
+  it('goes to the proxies of the last release and of later ones, while an older proxy is told that it is too old', () => {
     const { sessions, join } = fleet();
     sessions.shareTickets({ epoch: 3, bytes: Buffer.alloc(32, 1) });
-    const old = join(0);
-    sessions.shareTickets({ epoch: 4, bytes: Buffer.alloc(32, 2) });
-    expect(old.map(({ type }) => type)).not.toContain('tickets');
-    expect(secretsIn(join(2))).toHaveLength(1);
+    for (const minor of [oldestMinor, protocolVersion.minor + 1])
+      expect(secretsIn(join('default', minor))).toHaveLength(1);
+    const reason = `protocol 1.${oldestMinor - 1} is not supported: this operator needs 1.${oldestMinor} or later; replace this proxy`;
+    expect(join('default', oldestMinor - 1)).toEqual([{ type: 'goodbye', reason }]);
   });
 });

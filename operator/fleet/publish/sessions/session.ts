@@ -9,11 +9,10 @@ import type { AsOf } from '#proxy/common/contract/as-of.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { FleetState } from '#proxy/common/contract/reports/fleet-topics.ts';
 import {
-  fleetSince,
   isTroubled,
   type OperatorHealth,
+  oldestMinor,
   protocolVersion,
-  ticketsSince,
   type Rejection,
   type ToOperator,
   type ToProxy,
@@ -32,7 +31,6 @@ import type { VerifiedIdentity } from '../verifier.ts';
 import type { View } from '../views/view.ts';
 import { podOfMember, serviceOfSidecar } from '#proxy/common/contract/sidecar.ts';
 import { destinationList, destinationsTopic } from '#proxy/common/contract/units/mesh-unit.ts';
-import { unreadSince } from '#proxy/common/contract/units/unread.ts';
 
 export interface Outlet<M = ToProxy> {
   /** Returns false when the session should wait for writable(). */
@@ -130,7 +128,6 @@ export class Session {
     this.outgoing = new UnitSender({
       view: () => this.view,
       large: deps.large,
-      minor: () => this.minor,
       rejections: this.rejections,
       holds: () => deps.dated()?.holds ?? null,
       send: (message) => init.outlet.send(message),
@@ -138,7 +135,7 @@ export class Session {
       begun: () => this.timer('ack', deps.times.ack, () => this.quarantine()),
     });
     const send = (message: ToProxy): void => void init.outlet.send(message);
-    this.questions = new Questions({ clock: deps.clock, send, minor: () => this.minor });
+    this.questions = new Questions({ clock: deps.clock, send });
     this.timer('answer', deps.times.answer, () => this.end('no hello'));
     // ± 20 %, so that the sessions of a restarted replica do not all reconnect at once.
     this.timer('lifetime', deps.times.lifetime * (0.8 + 0.4 * deps.random()), () => this.end('session lifetime'));
@@ -204,6 +201,11 @@ export class Session {
     this.outgoing.writable();
   }
 
+  /** The proxy has been sent `welcome`, which must precede all other messages, and is still connected. */
+  private get isGreeted(): boolean {
+    return this.minor !== -1 && this.phase !== 'closed';
+  }
+
   /** Called when the view has changed. */
   poke(): void {
     if (this.stalledAt !== -1 && this.stalledAt !== this.view.seq && this.phase === 'open') this.askTable();
@@ -212,19 +214,19 @@ export class Session {
 
   /** Sends the session ticket secret after it has changed. */
   sendTickets(): void {
-    if (this.phase === 'closed' || this.minor < ticketsSince) return;
+    if (!this.isGreeted) return;
     const message = this.deps.tickets(this.view);
     if (message !== null) this.outlet.send(message);
   }
 
   sendHealth(): void {
-    if (this.phase === 'closed' || this.minor < unreadSince) return;
+    if (!this.isGreeted) return;
     this.outlet.send({ type: 'health', health: this.deps.health() });
   }
 
   /** Sends the merged reports of the proxy's fleet. Skipped while the outlet is full; newer ones follow. */
   sendFleet(topic: string, { values, proxies }: FleetState): void {
-    if (this.phase === 'closed' || this.minor < fleetSince || this.outgoing.full) return;
+    if (!this.isGreeted || this.outgoing.full) return;
     this.outlet.send({ type: 'fleet', topic, values: { ...values }, proxies });
   }
 
@@ -271,6 +273,11 @@ export class Session {
       return this.end(
         `protocol ${major}.${minor} is not supported: this operator (build ${this.deps.build}) supports ${ours}; ` +
           'upgrade whichever of the two is older',
+      );
+    }
+    if (minor < oldestMinor) {
+      return this.end(
+        `protocol ${major}.${minor} is not supported: this operator needs ${major}.${oldestMinor} or later; replace this proxy`,
       );
     }
     this.timer('answer', 0, null);

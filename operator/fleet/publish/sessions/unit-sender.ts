@@ -9,7 +9,7 @@ import { type CompiledUnit, unsendable } from '#operator/compile/result.ts';
 import type { Changed } from '../views/history.ts';
 import { nextStep, type NextStep } from './next-step.ts';
 import type { Rejections } from './rejections.ts';
-import { isLarge, tooLargeFor, type LargeUnits } from './large-units.ts';
+import { isLarge, type LargeUnits } from './large-units.ts';
 import { changeMessages, liveMessages, type SentUnit } from './split.ts';
 import type { View } from '../views/view.ts';
 
@@ -21,8 +21,6 @@ export interface OutgoingDeps {
   /** Called when the history does not reach back to the proxy's position. */
   readonly askTable: () => void;
   readonly large: LargeUnits;
-  /** Minor version of the protocol that the proxy speaks. */
-  readonly minor: () => number;
   /** The last object change included in the view; null = not reported. */
   readonly holds: () => AsOf | null;
   /** Called when a change starts or continues, so its ack is pending. */
@@ -244,7 +242,7 @@ export class UnitSender {
   /** A unit that cannot be sent to this proxy is rejected here, and the proxy keeps its previous version. */
   private fits(compiled: CompiledUnit): boolean {
     const { name } = compiled.unit;
-    const reason = unsendable(compiled) ?? tooLargeFor(compiled, this.deps.minor());
+    const reason = unsendable(compiled);
     if (reason === null) this.deps.rejections.fits(name);
     else this.deps.rejections.refuse(name, reason);
     return reason === null;

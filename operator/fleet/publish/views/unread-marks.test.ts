@@ -7,7 +7,7 @@ import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
 import { createCompiler } from '#operator/compile/compile.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
-import { type AnyUnit, unitKinds } from '#proxy/common/contract/units/units.ts';
+import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { placeholderOf, placeholdersIn } from '#proxy/common/contract/units/unread.ts';
 import { UnitTable } from '#proxy/runtime/main/unit-table.ts';
 import { UnreadUnits } from '#proxy/runtime/sources/unread/unread-units.ts';
@@ -37,8 +37,8 @@ class Operator {
     return this;
   }
 
-  units(minor?: number): AnyUnit[] {
-    const view = this.views.of(['default'], minor);
+  units(): AnyUnit[] {
+    const view = this.views.of(['default']);
     const functions = [...this.views.all()].filter(({ unit }) => unit.kind === 'function');
     return [...[...view.names()].flatMap((name) => view.unit(name) ?? []), ...functions].map(({ unit }) => unit);
   }
@@ -266,14 +266,9 @@ describe.each(Object.entries({ ...uses, ...certificates }))('%s that cannot be r
     expect(proxy.follow(operator.put(...others)).running).toEqual(running);
   });
 
-  it('is lacking in a new proxy, and gives older proxies no placeholder to run', () => {
+  it('is lacking in a new proxy', () => {
     const operator = new Operator([unread(input), ...others]);
     expect(new Proxy().follow(operator).unread.counts.closed).toBeGreaterThan(0);
-    const older = operator.units(22);
-    expect(older.map(({ kind }) => kind)).not.toContain('stamps');
-    for (const { kind, content } of older.filter((unit) => placeholdersIn(unit.content).length > 0))
-      expect(unitKinds[kind].content.safeParse(content).success).toBe(false);
-    expect(JSON.stringify(older)).not.toContain(btoa('unread-input'));
   });
 });
 

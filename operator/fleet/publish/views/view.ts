@@ -18,7 +18,6 @@ import { type AnyUnit, unitKinds } from '#proxy/common/contract/units/units.ts';
 import { destinationUnit } from '#proxy/common/contract/units/names.ts';
 import { History, type Changed } from './history.ts';
 import { isRootFor, namesLiveUnit, outsideUnit, reducedUnit, type UnitStep, type UnitTables } from './known-unit.ts';
-import { unreadSince } from '#proxy/common/contract/units/unread.ts';
 
 interface Member {
   /** The version whose references this view has counted, so that removal releases exactly those. */
@@ -146,8 +145,7 @@ export class View {
   }
 
   private root(name: string, known: CompiledUnit | undefined): void {
-    const isUnderstood = known?.unit.kind !== 'stamps' || (this.fields ?? unreadSince) >= unreadSince;
-    const selected = known !== undefined && isUnderstood && isRootFor(known.unit, this.audiences);
+    const selected = known !== undefined && isRootFor(known.unit, this.audiences);
     if (selected === this.roots.has(name)) return;
     if (selected) {
       this.roots.add(name);

@@ -11,7 +11,7 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 
 /** A page of budgets fits into one message, and into a ConfigMap. `rows` is the size of a proxy's table. */
 export const ledgers = {
-  /** The consumers that AIGatewayControllers list themselves. Release 0.3 reads this ledger, and knows no further pages. */
+  /** The consumers that AIGatewayControllers list themselves. Stored ledgers of this name have one page. */
   tokens: { pages: 1, pageSize: 5_000, rows: 16_384 },
   /** Objects of the kind Consumer. */
   usage: { pages: 20, pageSize: 4_000, rows: 131_072 },

@@ -57,7 +57,6 @@ const hitGroup = z.object({
   /** An entry for `exclusions`, and the same in SecLang. Both are empty for rule 0. */
   exclusion: z.string(),
   secRule: z.string(),
-  /** Proxies before protocol 1.21 send none of the following fields. */
   path: z.string().optional(),
   /** An exclusion that exempts the matched argument from all rules, as an entry for `exclusions` and in SecLang. */
   fieldExclusion: z.string().optional(),
@@ -74,8 +73,7 @@ export type Inspections = z.infer<typeof inspections>;
 export const hitsAnswer = z.object({
   groups: z.array(hitGroup),
   isCut: z.boolean(),
-  /** Counts of inspected and skipped requests. Proxies before protocol 1.21 do not send them. */
-  inspections: z.array(inspections).optional(),
+  inspections: z.array(inspections),
 });
 
 /** The `kind` of the firewall's live states. */

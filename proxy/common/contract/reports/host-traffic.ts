@@ -39,7 +39,7 @@ export function routeKeyOf({ path, pathPrefix, pathRegexp, methods, headers, que
   return fnv1(JSON.stringify([path, pathPrefix, pathRegexp, methods, conditions, share === undefined])) >>> 2;
 }
 
-/** A request counts in `requests`, and in at most one other field. Proxies before 1.23 send only the first two fields. */
+/** A request counts in `requests`, and in at most one other field. */
 const counts = z.object({
   requests: z.number().min(0),
   /** The request failed or was refused, or a call to a backend was, even if the client did not notice. */

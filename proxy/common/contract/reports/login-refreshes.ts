@@ -8,8 +8,6 @@
 
 import { z } from 'zod';
 
-/** The first minor version of the push protocol that has these messages. */
-export const refreshesSince = 25;
 /** A proxy that gets no reply in this time refreshes the session by itself. */
 export const leaderReplyMs = 500;
 /** A lease ends this long after its last renewal, so that a killed proxy hardly delays the others. */
@@ -28,7 +26,7 @@ export const refreshCall = z.discriminatedUnion('action', [
 ]);
 export type RefreshCall = z.infer<typeof refreshCall>;
 
-/** The reply to a claim. `noLeader` also means that the leader is too old, or that the caller may not ask. */
+/** The reply to a claim. `noLeader` also means that the caller may not ask. */
 export const refreshReply = z.discriminatedUnion('state', [
   z.object({ state: z.enum(['claimed', 'running', 'noLeader']), id }),
   z.object({ state: z.literal('finished'), id, ...outcome }),

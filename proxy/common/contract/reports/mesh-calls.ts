@@ -18,7 +18,7 @@ const call = z.object({
   errors: perSecond,
   failures: perSecond,
   durationMs: perSecond,
-  /** Older sidecars do not send this field, and entries for relayed connections lack it too. */
+  /** Entries for relayed connections lack this field. */
   p99Ms: z.number().min(0).optional(),
   /** For connections whose requests are not counted. `fromOutside` is cleartext to the sidecar's own Pod, whatever `to` says. */
   relayed: z.enum(['encrypted', 'cleartext', 'fromOutside']).optional(),

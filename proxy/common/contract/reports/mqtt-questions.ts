@@ -3,9 +3,6 @@
 
 import { z } from 'zod';
 
-/** Minor version of the protocol. Older proxies run no broker. */
-export const mqttSince = 14;
-
 export const mqttApiLimits = {
   /** In base64, the payload must fit into one push protocol message, together with the topic and properties. */
   payloadBytes: 512 * 1024,

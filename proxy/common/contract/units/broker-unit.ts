@@ -56,7 +56,7 @@ const brokerService = z.strictObject({
   aclFile: z.string().optional().meta({ secret: true }),
   /** A client cannot take the id of another user's session. */
   protectsSessions: z.literal(true).optional(),
-  /** A forbidden message ends an MQTT 3 connection. Older proxies always do that. */
+  /** A forbidden message ends an MQTT 3 connection. */
   closesOnForbidden: z.literal(true).optional(),
   /** Clients per proxy. 0 is unlimited. */
   maxConnections: count,

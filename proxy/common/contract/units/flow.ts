@@ -29,7 +29,6 @@ export const stepLimits = {
   sharedCallMs: 30_000,
 } as const;
 
-/** Proxies before protocol 1.24 only accept strings, and so refuse a list or a `valueFrom`. */
 const parameters = z.record(z.string(), sourcedOrList(z.string(), stepLimits.listedValues));
 
 /** All strings are templates, except the method and the names of parameters, headers and members. */

@@ -13,7 +13,7 @@ const tokenPlace = {
   name: z.string().regex(/^[\w!#$%&'*+.^`|~-]+$/),
   /**
    * If set, sessions use this name. `name` then depends on the position of the rule, and is only read, so that sessions
-   * from before version 1.23 continue.
+   * whose cookie or header has that name continue.
    */
   stableName: z
     .string()

@@ -9,9 +9,6 @@
 import { z } from 'zod';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 
-/** The first minor version of the push protocol whose proxies resolve marks. */
-export const unreadSince = 23;
-
 const prefix = 'unread-input-';
 const placeholders = new RegExp(`${prefix}[\\da-f]{32}`, 'g');
 

@@ -277,7 +277,7 @@ suite(`a large shared group${missing}`, () => {
     expect(sessions.map(({ queued }) => queued)).toEqual(times(100, () => 2));
   });
 
-  it('prefers a member that is connected to an older proxy, also after that member has moved', async () => {
+  it('prefers a member that was stored in format 1, once it has connected', async () => {
     const store = proxy();
     await Promise.all((await join(store, 500)).map(leave));
     await store.publish(job('queued'));
@@ -285,13 +285,10 @@ suite(`a large shared group${missing}`, () => {
     await older.open('worker');
     const options = { filter: 'jobs/+', qos: 1 };
     await older.run([{ kind: 'subscribe', from: 'worker', connection: 1, filter: '$share/g/jobs/+', options }]);
-    await store.publish(job('1'));
-    await older.publish(job('2'));
-    expect(older.texts).toEqual(['1', '2']);
     await older.run([{ kind: 'leave' }]);
     const worker = await StoreClient.open(store, 'worker');
     expect((await measure(() => store.publish(job('3')))).total).toBeLessThan(400);
-    expect(worker.texts).toEqual(['1', '2', '3']);
+    expect(worker.texts).toEqual(['3']);
   });
 });
 

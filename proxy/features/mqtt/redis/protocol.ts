@@ -14,7 +14,7 @@ import type {
   StoreStats,
 } from '../store/store.ts';
 
-/** Name prefix of the proxies that maintain `connected:SHARE`. Older proxies have a bare UUID. */
+/** Begins the name of a proxy in Redis. Proxies of 0.10.0 read whole groups if any proxy's name lacks it. */
 export const NODE_PREFIX = 'n2-';
 
 /** The position of a search for retained messages. Opaque to everything but the script. */
@@ -99,7 +99,7 @@ export type StoreEvent =
       readonly address?: string;
       readonly commonName?: string;
       readonly expirySeconds?: number;
-      /** Absent if the will was triggered by a proxy of an earlier release. */
+      /** Wills that are stored in format 1 lack this field. */
       readonly sequence?: number;
     };
 

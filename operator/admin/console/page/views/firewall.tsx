@@ -134,7 +134,7 @@ function Exclusions({ selection }: { readonly selection: Selection }) {
 
 /** Warns about requests that a firewall has not fully inspected, because the list of hits cannot show those. */
 function Gaps({ listing: { requests, gaps } }: { readonly listing: FirewallListing }) {
-  const { inspected = 0, skipped = 0 } = requests ?? {};
+  const { inspected, skipped } = requests;
   if (skipped === 0 && gaps.total === 0) return null;
   return (
     <Notice tone="warning">
@@ -152,7 +152,6 @@ function Gaps({ listing: { requests, gaps } }: { readonly listing: FirewallListi
 }
 
 function noHitsTitle({ requests }: FirewallListing): string {
-  if (requests === null) return 'No hit was reported, but older proxies do not tell whether they inspect requests';
   if (requests.inspected === 0) return 'The rules have not inspected any request';
   return `No rule has matched in ${plural(requests.inspected, 'inspected request')}`;
 }

@@ -1,12 +1,12 @@
 // The part of the script that keeps the store's time, `now`. The server only offers its wall clock, which can be set. The
 // script notices such a step by the proxies' monotonic clocks, and then keeps its own time running evenly. It returns to the
-// server's time by a hundredth, because stored times are dates, and older proxies compare them with the server's clock.
+// server's time by a hundredth, because stored times are dates.
 
 export const clock = /* lua */ `
 local MIN_STEP_MS, SLEW = 2000, 0.01
 
 local time = redis.call('TIME')
--- Leases use this time, so that older proxies can judge them.
+-- Stored leases are in this time.
 local serverNow = time[1] * 1000 + math.floor(time[2] / 1000)
 local now = serverNow - math.floor(totals.clockLead)
 

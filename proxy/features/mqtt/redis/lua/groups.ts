@@ -1,8 +1,6 @@
 // The part of the script that selects a member of a shared subscription. `connected:SHARE` has the connected members in
 // round-robin order, so that the absent members of a large group cost nothing.
 
-import { NODE_PREFIX } from '../protocol.ts';
-
 export const groups = /* lua */ `
 -- A group up to this size is read whole. Of a larger one, a message tries at most this many absent members.
 local MAX_TRIED = 32
@@ -10,18 +8,6 @@ local MAX_TRIED = 32
 local MISSING, FULL, ABSENT, BUSY, READY = 1, 2, 3, 4, 5
 -- The turn of a large group is a cursor of HSCAN times this, plus a position in its page.
 local PAGE_POSITIONS = 2 ^ 20
-
--- Older proxies do not record that a member has connected. Their clients are gone when their lease is.
-local olderProxy
-local function hasOlderProxy()
-  if olderProxy == nil then
-    olderProxy = false
-    for _, node in ipairs(call('ZRANGE', 'nodes', 0, -1)) do
-      olderProxy = olderProxy or string.sub(node, 1, ${NODE_PREFIX.length}) ~= '${NODE_PREFIX}'
-    end
-  end
-  return olderProxy
-end
 
 local function rankOf(session, size)
   spend(1)
@@ -107,7 +93,7 @@ end
 local function chooseMember(share, size)
   local known = knownMembers['members:' .. share]
   local count = known and #known or call('HLEN', 'members:' .. share)
-  if count <= MAX_TRIED or hasOlderProxy() then return chooseAmongAll(share, size) end
+  if count <= MAX_TRIED then return chooseAmongAll(share, size) end
   local session, options, isTooFull = chooseConnected(share, size)
   if session and not isTooFull then return session, options end
   local other, itsOptions = chooseAbsent(share, size, count)

@@ -3,19 +3,19 @@
 //
 //   digest of (position, level) · depth of the topic · name of the topic
 //
-// Older proxies do not maintain this index. After one of them has written, searches use `retained-topics` until the
+// Data in format 1 has no such index. If the index is missing or outdated, searches use `retained-topics` until the
 // index has been repaired in the background.
 
 export const retainedIndex = /* lua */ `
 -- These bound the memory of the index. Deeper levels are compared during the search, and longer names are shortened.
 local INDEXED_LEVELS, NAME_BYTES = 16, 128
 local DIGEST_BYTES = 8
--- An older proxy that keeps writing would otherwise cause one repair after another.
+-- Writes that bypass the index would otherwise cause one repair after another.
 local REPAIR_INTERVAL_MS = 30000
 -- No UTF-8 text contains this byte.
 local LAST = string.char(255)
 
--- An older proxy cannot add or remove a retained topic without changing one of these.
+-- No write can add or remove a retained topic without changing one of these.
 local function stamp() return totals.sequence .. '/' .. totals.retainedBytes end
 
 -- index.phase is nil while topics may be missing, and then 'adding', 'pruning' and 'complete'.

@@ -50,7 +50,7 @@ local function matchesFilter(wanted, topic)
   return #wanted == #levels
 end
 
--- Returns nothing if no topic can match. A search keeps its kind even if an older proxy writes meanwhile, because it
+-- Returns nothing if no topic can match. A search keeps its kind even if the index gets outdated meanwhile, because it
 -- needs only the topics that are retained now.
 local function startSearch(filter)
   local isIndexed = isIndexUsable() and string.find(filter, '+', 1, true) ~= nil

@@ -6,7 +6,7 @@ export const sessions = /* lua */ `
 -- Each step has to skip the messages that stay in the queue.
 local MAX_HANDED_OVER = 10000
 
--- Older proxies compare 'username' with the name that a client logs in with, so the account's name is kept beside it.
+-- In stored sessions, 'username' is the name that the client logs in with, so the account's name is kept beside it.
 local function userOf(session) return session.account or session.username end
 local function setUser(session, wish)
   session.username, session.account = wish.alias or wish.username, wish.alias and wish.username
@@ -144,7 +144,7 @@ local function forget(id)
   sessions[id], storedSessions[id] = false, false
 end
 
--- Between the steps, the session looks expired to older proxies, so they can finish the job too.
+-- Between the steps, the session looks expired, so any proxy can finish the job.
 local function discard(session)
   if not session.ended then
     fireWill(session)
