@@ -476,6 +476,7 @@ spec:
             - --ingress-ports=80,443
             - '--fleet-ports=[{"name":"http","port":80},{"https":true,"name":"https","port":443}]'
             - --udp-service=easegress-proxy
+            - --cluster-domain=cluster.local
             - --listen=:9443
             - --peer-token-file=/run/easegress/peer/token
             - --names=easegress-operator.easegress.svc,easegress-operator.easegress.svc.cluster.local

@@ -28,6 +28,8 @@ export type CompilerOptions = ReadOptions &
     readonly customFiltersFrom?: string;
     /** The operator's namespace, which is trusted with `tenancy: strict`. Absent = none. */
     readonly operatorNamespace?: string;
+    /** Absent = `cluster.local`. */
+    readonly clusterDomain?: string;
     /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
     readonly trace?: (step: string) => void;
     /**

@@ -44,6 +44,17 @@ describe('easegress convert ingress', () => {
     expect({ code, said }).toEqual({ code: expected, said: message && expect.stringContaining(message) });
   });
 
+  it.each([
+    ['https://login.example/auth', {}, false],
+    ['https://login.example/auth', { 'nginx.ingress.kubernetes.io/proxy-ssl-verify': 'off' }, true],
+    ['https://app.default/auth', {}, true],
+  ])('keeps whether the server of `auth-url: %s` is verified with %j', async (url, more, skips) => {
+    const annotations = { 'nginx.ingress.kubernetes.io/auth-url': url, ...more };
+    const { written } = await convert([ingress('web', { rules }, { annotations })]);
+    expect(JSON.stringify(written)).toContain(url);
+    expect(JSON.stringify(written).includes('insecureSkipVerify')).toBe(skips);
+  });
+
   it('attaches routes to an existing Gateway, and names the certificates that it needs', async () => {
     const tls = [{ hosts: ['a.test'], secretName: 'a' }];
     const { err, written } = await convert([ingress('web', { rules, tls })], '--gateway', 'infra/main');

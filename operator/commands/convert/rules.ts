@@ -7,6 +7,7 @@ import { isRegexp } from '#operator/dialects/ingress/nginx/compile/claims.ts';
 import { type PathReading, plainMatch, readPath } from '#operator/dialects/ingress/nginx/compile/paths.ts';
 import { placeValues } from '#operator/dialects/ingress/nginx/compile/pipelines.ts';
 import { spokenOf } from '#operator/compile/tenancy/references.ts';
+import { defaultClusterDomain, isNameOutsideCluster } from '#operator/compile/upstreams/cluster-names.ts';
 import { accessPlace } from '#operator/dialects/ingress/nginx/annotations/access.ts';
 import { needsOf, pipelineOf, type Place } from '#operator/dialects/ingress/nginx/annotations/pipeline.ts';
 import type { Route } from '#operator/dialects/ingress/nginx/annotations/route.ts';
@@ -15,7 +16,7 @@ import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { listOf, type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { ServicePolicies } from './backend-policies.ts';
 import { canaryOf, withCanary } from './canaries.ts';
 import type { Names } from './names.ts';
@@ -209,7 +210,7 @@ export class RuleWriter {
     }
     const needs = needsOf(route);
     const variables = placeValues({ namespace, name }, backend, path);
-    return pipelineOf(route, {
+    const pipeline = pipelineOf(route, {
       pattern: needs.groups || route.rewriteTarget !== '' ? pattern : undefined,
       folder,
       isTarget: path === route.rewriteTarget || undefined,
@@ -221,6 +222,22 @@ export class RuleWriter {
       part,
       pools: { proxy: pool },
     });
+    if (!route.verifiesOutsideNames) return pipeline;
+    return { ...pipeline, filters: pipeline.filters.map((filter) => this.verifyingOutsideNames(filter)) };
+  }
+
+  /** An Ingress verifies these servers despite `insecureSkipVerify`, but a Pipeline would take that field at its word. */
+  private verifyingOutsideNames(filter: Mapping): Mapping {
+    const cluster = {
+      domain: defaultClusterDomain,
+      hasService: (namespace: string, name: string) => this.survey.service(namespace, name) !== null,
+    };
+    const isOutside = (url: unknown): boolean =>
+      isNameOutsideCluster(/^https:\/\/([\w.-]+)/.exec(textOf(url).toLowerCase())?.[1] ?? '', cluster);
+    if (filter['kind'] === 'ForwardAuth' && isOutside(filter['url'])) return { ...filter, mtls: undefined };
+    const mirrorPool = mappingOf(filter['mirrorPool']);
+    const isMirrorOutside = listOf(mirrorPool['servers']).some((server) => isOutside(mappingOf(server)['url']));
+    return isMirrorOutside ? { ...filter, mirrorPool: { ...mirrorPool, tlsVerify: true } } : filter;
   }
 
   private nameOf(spec: Mapping, service: string): string {

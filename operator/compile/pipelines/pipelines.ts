@@ -222,7 +222,7 @@ export function servicePipeline(
   const spec = sharedProxySpec(proxy) ?? backendPoolFilter.spec.parse(proxy);
   const entry: FilterEntry = { name: poolFilter.name, kind: poolFilter.kind, filterRef: null, spec };
   const { key, title, source, path } = from;
-  // As in Easegress, certificates of Services are not verified, because an Ingress has no field for a CA.
+  // As in Easegress, certificates of Pods are not verified, because an Ingress has no field for a CA.
   const { units, diagnostics, sound } = compilePipeline(read, {
     spec: pipelineOf(entry),
     imported: true,
@@ -252,6 +252,8 @@ interface PipelineInput {
   readonly title: string;
   readonly source: Source;
   readonly imported: boolean;
+  /** As in PooledFilter. For generated filters, in which `insecureSkipVerify` only states a dialect's default. */
+  readonly verifiesOutsideNames?: boolean;
   /** Another object that the pipeline is made from. */
   readonly coSource?: Source;
   /** The Services that `placeholderService` stands for, by name of the filter. */
@@ -390,6 +392,7 @@ function compileFilter(
     policies,
     sources: filter.from === null ? [source] : [source, filter.from],
     imported: filter.imported,
+    verifiesOutsideNames: input.verifiesOutsideNames,
     place,
     service: ownValue(input.services, name),
     scope: ownValue(input.scopes, name),

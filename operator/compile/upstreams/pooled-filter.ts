@@ -22,8 +22,10 @@ export interface PooledFilter {
   readonly pipeline: string;
   readonly policies: readonly ResiliencePolicy[];
   readonly sources: readonly [Source, ...Source[]];
-  /** Written in Easegress's own format, which only verifies certificates with `mtls`. */
+  /** Written in Easegress's own format, which needs `mtls` to verify addresses and servers in the cluster. */
   readonly imported: boolean;
+  /** For names outside the cluster in a pool that does not verify. Absent = unless the user has turned verification off. */
+  readonly verifiesOutsideNames?: boolean | undefined;
   /** Path of the fields of the filter. */
   readonly place: Place;
 }

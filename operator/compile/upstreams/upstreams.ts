@@ -17,6 +17,7 @@ import { poolTitle, standbyOf, unitName } from '#proxy/common/contract/units/nam
 import { type AppliedPolicies, applyPolicies, policiesBehind, withPolicyNote } from '../backend-policies/apply.ts';
 import { type FittedBackend, fitToBackend } from '../backend-policies/fit.ts';
 import { balancingOf, hashKeysWithoutPolicy, type Warn } from './balancing.ts';
+import { clusterNamesOf, isNameOutsideCluster } from './cluster-names.ts';
 import { emit } from '../engine/emit.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from '../engine/graph.ts';
@@ -185,7 +186,14 @@ function upstreamOf(
   const place = { object: filter.place.object, path: `${filter.place.path}.${use.path}` };
   let ofService: string | null = null;
   let servicePort: FittedBackend['service'];
-  let overTls = pool.servers.some(({ url }) => url.startsWith('https:'));
+  const { verifies = !filter.imported } = use;
+  const verify = pool.tlsVerify ?? (around.mtls === undefined ? verifies : !around.mtls.insecureSkipVerify);
+  const { verifiesOutsideNames = pool.tlsVerify === undefined && around.mtls === undefined } = filter;
+  const isVerifiedByName = ({ scheme, host }: Pick<Server, 'scheme' | 'host'>): boolean =>
+    verifiesOutsideNames &&
+    (scheme === 'https' || pool.healthCheck?.scheme === 'https') &&
+    isNameOutsideCluster(host, clusterNamesOf(read));
+  let isServiceOverTls = false;
   // If the entry refers to a Filter object, that is the last source.
   const from = filter.sources.at(-1)?.origin ?? place.object;
   const servers = pool.servers.flatMap((server, index): Server[] => {
@@ -203,6 +211,7 @@ function upstreamOf(
       {
         ...address,
         ...reach,
+        ...(!verify && isVerifiedByName(address) && { verify: true }),
         ...(isProxied && { useEnvProxy: true }),
         weight: server.weight ?? -1,
         keepHost: server.keepHost,
@@ -219,7 +228,7 @@ function upstreamOf(
     else {
       ofService = service.found.endpoints;
       servicePort = { namespace: wanted.namespace || from.namespace, name: wanted.name, port: service.found.port };
-      overTls ||= (pool.serviceScheme ?? spokenOf(service.found.port).scheme) === 'https';
+      isServiceOverTls = (pool.serviceScheme ?? spokenOf(service.found.port).scheme) === 'https';
       const findings = serviceFindings(read, service.found, { object: place.object, path });
       found.push(
         ...findings.filter(({ code }) => code !== 'BackendProtocolUnclear' || pool.serviceScheme === undefined),
@@ -236,15 +245,15 @@ function upstreamOf(
     read.hold(endpointsCell, ofService);
     endpoints = unitName('endpoints', ofService);
   }
-  const { verifies = !filter.imported } = use;
-  const verify = pool.tlsVerify ?? (around.mtls === undefined ? verifies : !around.mtls.insecureSkipVerify);
+  const overTls = isServiceOverTls || pool.servers.some(({ url }) => url.startsWith('https:'));
+  const hasUnverified = isServiceOverTls || servers.some((one) => one.scheme === 'https' && one.verify !== true);
   if (overTls && pool.tlsVerify === false) {
     const message =
       'certificates of these servers are not verified; set `tlsVerify: true`, and `mtls.rootCertBase64` if you use your own CA';
     found.push(diagnostic('TlsNotVerified', place.object, `${place.path}.tlsVerify`, message));
-  } else if (overTls && !verify && around.mtls === undefined) {
+  } else if (hasUnverified && !verify && around.mtls === undefined) {
     const message =
-      'certificates of these servers are not verified, as in Easegress without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA';
+      'certificates of addresses and of servers in the cluster are not verified, as in Easegress without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA';
     found.push(diagnostic('TlsNotVerified', place.object, place.path, message));
   }
   const ineffective: string[] = [];

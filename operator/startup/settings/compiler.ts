@@ -19,6 +19,7 @@ export function compilerOptionsOf(settings: OperatorSettings, list = extensions)
     kinds: list === extensions ? kinds : kindsOf(list),
     hooks: compileHooksOf(list),
     operatorNamespace: settings.podNamespace,
+    clusterDomain: settings.clusterDomain,
     namespaces: kubernetes ? settings.namespace : [],
     className,
     tenancy,

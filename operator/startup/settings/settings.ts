@@ -15,6 +15,7 @@ import { consoleFault, consoleFields } from './console.ts';
 import { certificateFault, fleetFields, tlsFields } from './fleet.ts';
 import { publishFault, publishFields } from './publish.ts';
 import { customFiltersFault, referenceFields } from './references.ts';
+import { defaultClusterDomain } from '#operator/compile/upstreams/cluster-names.ts';
 import { tenancyFields } from './tenancy.ts';
 
 const addressField = z
@@ -46,6 +47,12 @@ const coreFields = {
   namespace: listField
     .prefault('')
     .describe('namespaces to serve, comma-separated; default: all, and IngressClasses are read too'),
+  clusterDomain: z
+    .string()
+    .toLowerCase()
+    .regex(/^[-a-z0-9.]{1,253}$/, 'a domain such as cluster.local')
+    .prefault(defaultClusterDomain)
+    .describe('DNS domain of the cluster; certificates of servers with other names are verified by default'),
   listen: addressField.prefault('127.0.0.1:9443').describe('address on which proxies connect'),
   names: z
     .string()

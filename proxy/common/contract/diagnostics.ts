@@ -197,7 +197,7 @@ export const diagnosticCodes = {
     severity: 'warning',
     title: 'Upstream certificates are not verified',
     cause:
-      "Anyone between the gateway and the server can read and change requests. `insecureSkipVerify` is set, the server is a Service of an Ingress, or a file in Easegress's own format has no `mtls`.",
+      "Anyone between the gateway and the server can read and change requests. Verification is turned off, or the server is an address or inside the cluster, and an Ingress or a file in Easegress's own format without `mtls` calls it.",
     remedy:
       'Set `mtls: {}` in the `Proxy`, without `insecureSkipVerify`. Add `rootCertBase64` if you use your own certificate authority.',
   },

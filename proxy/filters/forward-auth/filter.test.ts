@@ -50,6 +50,12 @@ function setUp(fields: object, status: number | ProxyError = 200, headers: Texts
 }
 
 describe('ForwardAuth', () => {
+  it('says how to trust a server whose certificate it refuses', () => {
+    const tls = { code: 'DEPTH_ZERO_SELF_SIGNED_CERT', isAfterHandshake: false };
+    const { failure } = setUp({}, new ProxyError('TlsFailed', { problem: tls.code, tls })).send();
+    expect(failure?.message).toMatch(/not trusted; .*rootCertBase64.*insecureSkipVerify/);
+  });
+
   it.each([
     [204, 'it()', undefined, undefined],
     [302, 'it(denied)', 302, 4],

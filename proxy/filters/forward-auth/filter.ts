@@ -4,6 +4,7 @@
 import { asError } from '#proxy/common/primitives/errors.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { PathError, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { withRemedy } from '#proxy/upstream/remedies.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { keepHeader, normalName } from '#proxy/protocols/exchange/copies.ts';
 import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
@@ -260,7 +261,8 @@ class ForwardAuth implements FilterInstance<Result> {
     // The error's advice to raise a limit names a field that only the Proxy filter has.
     const { detail } = error;
     const isAboutLimit = typeof detail !== 'string' && detail.remedy?.field.startsWith('serverMax') === true;
-    const message = isAboutLimit ? detail.problem : error.message;
+    const isAboutTls = typeof detail !== 'string' && detail.tls !== undefined;
+    const message = isAboutLimit ? detail.problem : isAboutTls ? withRemedy(detail, this.scope.id) : error.message;
     return this.fail(ctx, `the request to the authentication server failed: ${message}`);
   }
 

@@ -7,7 +7,7 @@ import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import type { Refusal } from './own-response.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
-import { withRemedy } from './remedies.ts';
+import { withRemedy } from '#proxy/upstream/remedies.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import { consumerNameSlot, isLoggedSlot, operationIdSlot, operationsSlot } from '#proxy/pipeline/record-slots.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
@@ -103,6 +103,7 @@ function setError(record: RequestRecord, cause: Refusal | null): void {
   const { code, detail = '' } = cause;
   record.error = code;
   record.errorLayer = proxyErrors[code].layer;
-  record.errorDetail = withRemedy(detail, record);
+  const unit = code === 'PayloadTooLarge' ? record.rule : (record.upstreams.at(-1)?.upstream ?? '');
+  record.errorDetail = withRemedy(detail, unit);
   if (code === 'PayloadTooLarge' || code === 'UpstreamTooLarge') record.tags = [...record.tags, 'bodyLimit'];
 }

@@ -7,6 +7,7 @@ import type { Body, BodySink, ResponseHead } from '#proxy/protocols/exchange/exc
 import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { TeeBody } from '#proxy/protocols/exchange/tee-body.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
+import { withRemedy } from '#proxy/upstream/remedies.ts';
 import type { RelayedClient, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { type CompiledPool, failuresOf, relayedClientOf } from './pool-call.ts';
 import type { Pool } from './pool-schema.ts';
@@ -123,7 +124,7 @@ class MirrorCall implements UpstreamCallbacks {
   error(cause: ProxyError): void {
     if (this.over) return;
     const failed = cause.source === 'upstream' || cause.code === 'NoEndpoint';
-    if (failed) this.mirror.warn(cause);
+    if (failed) this.mirror.warn(cause.code === 'TlsFailed' ? withRemedy(cause.detail, this.mirror.scope.id) : cause);
     this.finish(failed ? 'mirror_failed' : 'mirror_dropped');
   }
 

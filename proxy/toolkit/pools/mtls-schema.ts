@@ -46,7 +46,7 @@ export const mtlsSchema = z
   })
   .meta({
     description:
-      "TLS to `https` servers. Their certificates are verified, unless `insecureSkipVerify` is set or a file in Easegress's own format omits `mtls`.",
+      "TLS to `https` servers. Their certificates are verified, unless `insecureSkipVerify` is set. A file in Easegress's own format without `mtls` only verifies names outside the cluster.",
     protects: true,
   });
 

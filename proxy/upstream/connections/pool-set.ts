@@ -159,6 +159,7 @@ export class PoolSet {
     const parts = [server.scheme, protocol, address, server.port, server.scheme === 'https' ? servername : ''];
     const { outside = false, meshId } = server;
     if (outside) parts.push('outside');
+    if (server.verify === true) parts.push('verified');
     const isProxied = usesHttpProxy(server);
     if (isProxied) parts.push('proxied');
     if (this.settings.tls.mesh === true || meshId !== undefined) parts.push(this.meshGeneration, meshId ?? '');
@@ -167,7 +168,7 @@ export class PoolSet {
     let keyed = used.get(key) ?? former.get(key);
     if (keyed === undefined) {
       const isMeshOnly = meshId !== undefined && this.settings.tls.mesh === true;
-      const tls = server.scheme === 'https' && !isMeshOnly ? this.tlsTarget(servername) : null;
+      const tls = server.scheme === 'https' && !isMeshOnly ? this.tlsTarget(server, servername) : null;
       const advice = adviceFor(server);
       const to = {
         address,
@@ -186,12 +187,12 @@ export class PoolSet {
     return keyed.pool;
   }
 
-  private tlsTarget(servername: string): TlsTarget {
+  private tlsTarget(server: Server, servername: string): TlsTarget {
     const { tls } = this.settings;
     // Without credentials, the upstream lets no request reach the pools of the mesh.
     const ofMesh = tls.mesh === true ? this.deps.mesh?.context : null;
     const context = ofMesh ?? (this.secureContext ??= tlsContext(tls));
-    return new TlsTarget(context, servername, tls.verify, tls.subjectAltNames);
+    return new TlsTarget(context, servername, server.verify ?? tls.verify, tls.subjectAltNames);
   }
 }
 

@@ -50,6 +50,17 @@ function reused({ connections }: RawOrigin): boolean[] {
 }
 
 describe('a server over TLS', () => {
+  it('is verified if it has `verify`, unlike the other servers of its pool', async () => {
+    await using raw = await secure({ cert: strange.certificate, key: strange.key });
+    using upstreams = new TestUpstreams();
+    const server = { scheme: 'https', port: raw.port } as const;
+    const servers = [{ ...server, host: 'server.test', verify: true } as const, server];
+    const upstream = upstreams.create(upstreamContentOf({ servers, content: { tls: { ...policy, verify: false } } }));
+    upstream.setResolved({ 'server.test': ['127.0.0.1'] });
+    const outcomes = [await reported(upstream), await reported(upstream)];
+    expect(outcomes.toSorted()).toEqual([expect.stringMatching(/^502 TlsFailed/), 'secret']);
+  });
+
   it('is trusted through its issuing CA alone, unlike other servers below the same root', async () => {
     const issuing = createAuthority('origins', validFor(365));
     const { certificate: cert, key } = issueServer(issuing, 'origins', ['server.test'], validFor(90));

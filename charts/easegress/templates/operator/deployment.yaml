@@ -75,6 +75,7 @@ spec:
             - --knative-public-host={{ include "easegress.fullname" . }}-proxy.{{ $namespace }}.svc.{{ .Values.clusterDomain }}
             {{- end }}
             {{- end }}
+            - --cluster-domain={{ .Values.clusterDomain }}
             - --listen=:{{ .Values.operator.pushPort }}
             - --peer-token-file=/run/easegress/peer/token
             - --names={{ $name }}.{{ $namespace }}.svc,{{ $name }}.{{ $namespace }}.svc.{{ .Values.clusterDomain }}

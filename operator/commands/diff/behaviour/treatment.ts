@@ -248,14 +248,15 @@ export class Treatment {
       const service = endpoints === null ? [] : [this.state.service(endpoints)];
       const urls = servers.map(({ scheme, host, port }) => `${scheme}://${joinHostPort(host, port)}`);
       const backend = {
-        identity: [servers, service[0]?.identity],
+        identity: [servers.map(({ verify: _verify, ...server }) => server), service[0]?.identity],
         title: someOf([...service.map(({ title }) => title), ...urls], 4).join(' + '),
       };
       if (schema.role === 'forwarder') this.addServers([...service.map(({ title }) => title), ...urls], needsIdentity);
       if (schema.role === 'forwarder') this.addBackend(backend);
       else this.append(`${name}.${pool}.servers`, isGuard(filter) ? 'other-protection' : 'other-backend', backend);
       const scheme = rest.endpointScheme ?? this.state.content(endpoints, 'endpoints')?.scheme ?? servers[0]?.scheme;
-      if (scheme === 'https' && rest.tls.verify) this.protections.add('verified TLS to the server');
+      const isVerified = rest.tls.verify || (endpoints === null && servers.every(({ verify }) => verify));
+      if (scheme === 'https' && isVerified) this.protections.add('verified TLS to the server');
       const usesTls =
         rest.tls.mesh !== undefined || (scheme === 'https' && servers.every((one) => one.scheme === scheme));
       // A request passes a pool's rate limit before it moves to the standby. `upstreams` lists a standby right after

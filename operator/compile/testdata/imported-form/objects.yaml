@@ -6,7 +6,7 @@ rules: [{paths: [{backend: plain}, {backend: checked}, {backendPool: {servers: [
 ---
 kind: Pipeline
 name: plain
-filters: [{name: proxy, kind: Proxy, pools: [{servers: [{url: 'https://b.test:8443'}]}]}]
+filters: [{name: proxy, kind: Proxy, pools: [{servers: [{url: 'https://10.0.0.2:8443'}]}]}]
 ---
 kind: Pipeline
 name: checked

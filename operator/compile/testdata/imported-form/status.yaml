@@ -2,9 +2,6 @@ HTTPServer/default/web:
   conditions: Accepted, ResolvedRefs, Programmed
   findings:
     - >-
-      warning TlsNotVerified spec.rules[0].paths[2].backendPool: certificates of these servers are not verified, as in
-      Easegress without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA
-    - >-
       warning RouteNeverMatches spec.rules[0].paths[1]: this path gets no requests, because earlier paths such as
       rules[0].paths[0] (any path) match all of them; move it up, or narrow those paths
     - >-
@@ -15,5 +12,5 @@ Pipeline/default/plain:
   conditions: Accepted, ResolvedRefs, Programmed
   findings:
     - >-
-      warning TlsNotVerified spec.filters[0].pools[0]: certificates of these servers are not verified, as in Easegress
-      without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA
+      warning TlsNotVerified spec.filters[0].pools[0]: certificates of addresses and of servers in the cluster are not
+      verified, as in Easegress without `mtls`; set `mtls: {}`, with `rootCertBase64` if you use your own CA

@@ -32,7 +32,7 @@ upstream/default/GENERATED-web-0-2/proxy/pools[0]:
   from: HTTPServer/default/web
   title: proxy#main
   servers:
-    - {scheme: https, host: a.test, port: 443}
+    - {scheme: https, host: a.test, port: 443, verify: true}
   tls:
     verify: false
 upstream/default/checked/proxy/pools[0]:
@@ -46,6 +46,6 @@ upstream/default/plain/proxy/pools[0]:
   from: Pipeline/default/plain
   title: proxy#main
   servers:
-    - {scheme: https, host: b.test, port: 8443}
+    - {scheme: https, host: 10.0.0.2, port: 8443}
   tls:
     verify: false

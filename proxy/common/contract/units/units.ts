@@ -337,6 +337,8 @@ const upstreamServer = z.strictObject({
   port: z.number().int().min(1).max(65535),
   /** A tenant chose this address, so it must not be inside the cluster. */
   outside: z.literal(true).optional(),
+  /** Its certificate is verified, even if `tls.verify` is false. */
+  verify: z.literal(true).optional().meta({ since: 28 }),
   /** Connections go through the company's HTTP proxy, if the process is set to use one. */
   useEnvProxy: z.literal(true).optional(),
   /** A prefix for the request's path; `` for none. */

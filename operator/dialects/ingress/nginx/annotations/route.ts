@@ -39,6 +39,8 @@ export interface Route {
   httpsRedirect: boolean | 'always' | null;
   /** How the host treats requests from a load balancer that terminates TLS. */
   balancer: BalancerSettings;
+  /** Whether backends, mirrors and authentication servers with names outside the cluster need valid certificates. */
+  verifiesOutsideNames: boolean;
   /** Bytes; 0 for no limit. */
   maxBodySize: number;
   /** Absent = use the proxies' default for all routes. */
@@ -113,6 +115,7 @@ export function emptyRoute(): Route {
     wwwRedirect: 0,
     httpsRedirect: null,
     balancer: {},
+    verifiesOutsideNames: true,
     maxBodySize: 0,
     hostSettings: [],
     tls: {},

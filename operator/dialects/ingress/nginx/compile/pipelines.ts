@@ -170,8 +170,9 @@ export class NginxPipelines {
       title: isChecks ? `${namespace}/${name}#checks` : `${namespace}/${service}:${port}`,
       source,
       ...(canary === undefined ? {} : { coSource: canary.source }),
-      // As in ingress-nginx, certificates of backends are only verified on request.
+      // As in ingress-nginx, certificates of Pods are only verified on request.
       imported: true,
+      verifiesOutsideNames: wanted.route.verifiesOutsideNames,
       filterOrigins,
       services: Object.fromEntries(targets.map(([filter, target]) => [filter, target.service])),
       scopes: Object.fromEntries(targets.map(([filter, target]) => [filter, this.scopeOf(wanted, filter, target)])),

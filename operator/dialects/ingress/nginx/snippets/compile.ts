@@ -144,6 +144,7 @@ function adjustRoute(server: Block, main: Block, route: Route): void {
   route.beforeProxy.push(
     ...beforeProxy.map((one) => (isOff || compression === undefined ? one : { compression, ...one })),
   );
+  if (main.is('proxy_ssl_verify', 'off') || main.is('grpc_ssl_verify', 'off')) route.verifiesOutsideNames = false;
   const [named] = main.own('proxy_ssl_name', 'grpc_ssl_name');
   const [serverName = ''] = named?.args ?? [];
   if (/^[\w.-]+$/.test(serverName)) {

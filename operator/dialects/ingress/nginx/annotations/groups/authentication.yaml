@@ -35,7 +35,8 @@ annotations:
     meaning: >-
       Asks this authentication server about every request, by sending it the request's headers without the body. If the
       server responds with 2xx, the request goes on to the backend. A 401 or 403 is passed to the client, and any other
-      status gives 500. As in ingress-nginx, the server's certificate is not verified.
+      status gives 500. The certificate of a server with a name outside the cluster is verified, except in the class
+      `nginx` or with `proxy-ssl-verify: off`.
     format: >-
       an `http://` or `https://` URL. It may contain [variables](filters/rewriter.md#variables). As the server's name,
       `$host` means the host of the rule, which cannot be a wildcard

@@ -22,7 +22,9 @@ export const backendTls: Feature = {
     'proxy-ssl-ciphers': differs('the default ciphers of Node.js are offered; restrict them in the backend'),
   },
   read(keys, route) {
-    const verifies = keys.flag('proxy-ssl-verify') === true;
+    const wanted = keys.flag('proxy-ssl-verify');
+    const verifies = wanted === true;
+    route.verifiesOutsideNames = !keys.context.isNginxClass && wanted !== false;
     const serverName = keys.matching('proxy-ssl-name', /^[\w.-]{1,253}$/, 'a host name');
     const mtls: FieldsOf<'Proxy'>['mtls'] = {
       insecureSkipVerify: true,

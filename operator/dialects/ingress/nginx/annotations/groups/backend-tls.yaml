@@ -7,21 +7,23 @@ annotations:
       `tls.crt` and `tls.key`, the gateway presents them as its client certificate. Set `backend-protocol: HTTPS` too.
     format: secret
     example: backend-ca
-    default: the gateway presents no certificate, and does not verify that of the backend
+    default: the gateway presents no certificate
   proxy-ssl-verify:
     meaning: >-
       Verifies the backend's certificate against `ca.crt` of `proxy-ssl-secret`. If the verification fails, the client
-      gets 502.
+      gets 502. `off` also accepts any certificate from the servers of `auth-url` and `mirror-target`.
     format: '`on` or `off`'
     example: 'on'
-    default: '`off`'
+    default: >-
+      `off` in the class `nginx`. In other classes, servers with names outside the cluster are verified against the
+      system's CAs, and Pods are not verified
   proxy-ssl-name:
     meaning: >-
       Sets the server name (SNI) that the gateway sends to the backend. With `proxy-ssl-verify`, the backend's
       certificate must have this name.
     format: a host name without variables
     example: app.default.svc
-    default: no name is sent, and a verified certificate must have the Pod's IP address
+    default: the name of an ExternalName Service. A Pod gets no name, and its certificate must have its IP address
   proxy-ssl-verify-depth:
     meaning: >-
       In ingress-nginx, limits the length of the backend's certificate chain. Here the annotation changes nothing.

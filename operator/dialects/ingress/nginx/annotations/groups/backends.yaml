@@ -4,7 +4,7 @@ annotations:
   backend-protocol:
     meaning: >-
       Sets the protocol in which the gateway calls the backend. `GRPC` is HTTP/2 without TLS, and `GRPCS` is HTTP/2 with
-      TLS. The backend's certificate is only verified with `proxy-ssl-verify`.
+      TLS. `proxy-ssl-verify` says whether the backend's certificate is verified.
     format: '`HTTP`, `HTTPS`, `GRPC` or `GRPCS`. `AUTO_HTTP` counts as `HTTPS`, and `FCGI` is not supported'
     example: HTTPS
     default: in the class `easegress`, the `appProtocol` of the Service's port decides. The class `nginx` uses `HTTP`

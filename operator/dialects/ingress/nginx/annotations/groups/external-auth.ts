@@ -60,7 +60,7 @@ function filterOf(keys: Keys, prefix: Prefix): FilterFields {
     relayRefusals: false,
     failureStatus: 500,
     timeout: '60s',
-    // As in ingress-nginx, which has no annotation for a CA of this server.
+    // As in ingress-nginx, which has no annotation for a CA of this server. `verifiesOutsideNames` overrides this.
     mtls: { insecureSkipVerify: true },
   };
 }

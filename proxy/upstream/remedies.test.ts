@@ -15,11 +15,11 @@ it.each([
   ['HTTPRoute', 'UpstreamProtocol', tooManyFieldsMessage(answerLimits), /^more than 1000 header fields$/],
   ['HTTPRoute', 'UpgradeRefused', { problem: 'only HTTP/2', remedy: { field: 'protocol', text: 'x' } }, /appProtocol/],
   ['default', 'TlsFailed', tls('UNABLE_TO_VERIFY_LEAF_SIGNATURE'), /^UNABLE.*intermediate.*rootCertBase64/],
+  ['Ingress', 'TlsFailed', tls('DEPTH_ZERO_SELF_SIGNED_CERT'), /extraCaCerts.*proxy-ssl-verify` to off$/],
   ['GRPCRoute', 'TlsFailed', tls('ERR_TLS_CERT_ALTNAME_INVALID'), /another name.*BackendTLSPolicy/],
   ['Ingress', 'TlsFailed', tls('ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', true), /proxy-ssl-secret/],
   ['default', 'TlsFailed', tls('ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE', true), /renegotiate/],
   ['default', 'TlsFailed', tls('ECONNRESET'), /^ECONNRESET$/],
-] as const)('a unit of %s explains %s (%j) in its own terms', (kind, error, detail, expected) => {
-  const note = { upstream: `upstream/${kind}/a`, title: '', endpoint: '', status: 0, durationMs: 0, error };
-  expect(withRemedy(detail, { error, rule: `rule/${kind}/a`, upstreams: [note] })).toMatch(expected);
+] as const)('a unit of %s explains %s (%j) in its own terms', (kind, _error, detail, expected) => {
+  expect(withRemedy(detail, `upstream/${kind}/a`)).toMatch(expected);
 });

@@ -1,7 +1,6 @@
 // Rewrites the detail of a failed request for the kind of object that the user has written. The layers below know only the
 // fields of HTTPServers and Pipelines, and the codes of OpenSSL.
 
-import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 import { type Detail, detailText, type RemedyField } from '#proxy/protocols/exchange/error.ts';
 
@@ -28,14 +27,19 @@ const fieldRemedies: Partial<Record<RemedyField, Remedies>> = {
   },
 };
 
+const skipVerification = {
+  own: 'to accept any certificate, set `tlsVerify: false` in the pool, or `mtls.insecureSkipVerify`',
+  Ingress: `to accept any certificate, set ${nginx('proxy-ssl-verify')} to off`,
+  route: 'to accept any certificate, call it from a Pipeline with `tlsVerify: false`',
+};
 const trust: Remedies = {
-  own: 'put its CA into `mtls.rootCertBase64`',
-  Ingress: `put its CA into the Secret of ${nginx('proxy-ssl-secret')}`,
-  route: 'name its CA in `caCertificateRefs` of the BackendTLSPolicy',
+  own: `put its CA into \`mtls.rootCertBase64\` or the chart's \`extraCaCerts\`; ${skipVerification.own}`,
+  Ingress: `put its CA into the chart's \`extraCaCerts\`, or for a backend into \`proxy-ssl-secret\` with \`proxy-ssl-verify: on\`; ${skipVerification.Ingress}`,
+  route: `name its CA in \`caCertificateRefs\` of the BackendTLSPolicy; ${skipVerification.route}`,
 };
 const serverName: Remedies = {
-  own: 'set `mtls.serverName`',
-  Ingress: `set ${nginx('proxy-ssl-name')}`,
+  own: `set \`mtls.serverName\`; ${skipVerification.own}`,
+  Ingress: `correct the name, or set \`proxy-ssl-name\` for a backend; ${skipVerification.Ingress}`,
   route: 'correct `hostname` or `subjectAltNames` of the BackendTLSPolicy',
 };
 const clientCertificate: Remedies = {
@@ -61,6 +65,7 @@ const tlsFailures: readonly (readonly [code: RegExp, meaning: string, remedies?:
   [
     /^CERT_(?:HAS_EXPIRED|NOT_YET_VALID)/,
     "a certificate of the server's chain is not valid now; renew it, or check the clock",
+    skipVerification,
   ],
   [/LEGACY_RENEGOTIATION/, 'the server lacks secure renegotiation (RFC 5746); update its TLS library'],
   [
@@ -74,13 +79,11 @@ const tlsFailures: readonly (readonly [code: RegExp, meaning: string, remedies?:
   [/PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL/, 'the server has neither TLS 1.2 nor 1.3; enable one there'],
 ];
 
-export function withRemedy(
-  detail: Detail,
-  { error, rule, upstreams }: Pick<RequestRecord, 'error' | 'rule' | 'upstreams'>,
-): string {
+/** `unit` names the rule, pipeline or upstream whose settings have led to the failure. */
+export function withRemedy(detail: Detail, unit: string): string {
   if (typeof detail === 'string') return detail;
   const { problem, remedy, tls } = detail;
-  const kind = kindOf(error === 'PayloadTooLarge' ? rule : (upstreams.at(-1)?.upstream ?? ''));
+  const kind = kindOf(unit);
   const joined = (fact: string, remedies: Remedies = {}): string => {
     const advice = kind === null ? undefined : remedies[kind];
     return advice === undefined ? fact : `${fact}; ${advice}`;
