@@ -32,6 +32,7 @@ import type { Slot } from './slot.ts';
 import { processNow } from './clock.ts';
 import type { AttemptSpan } from './request-trace.ts';
 import { noReaders, type Reader } from './bodies/whole-response.ts';
+import type { ServerError } from './server-error.ts';
 
 export const defaultNamespace = 'DEFAULT';
 
@@ -96,6 +97,8 @@ export class Context extends SharedStateAccessors implements RequestContext {
   node = 0;
   /** The flow ended with a result that `jumpIf` does not map. */
   unmapped = false;
+  /** Set while a server's error passes the nodes that see errors. */
+  serverError: ServerError | null = null;
   /** The steps of the running flow's trace. */
   steps = noSteps;
   /** True while the node's handle() runs. */

@@ -23,6 +23,7 @@ import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
 import type { NodePlace, PipelineTrace, TraceStep } from './trace.ts';
+import { ServerError } from './server-error.ts';
 import type { Step } from './step.ts';
 import { askForWhole, isResponseRead, type Reader } from './bodies/whole-response.ts';
 
@@ -45,6 +46,8 @@ export interface FlowNode {
   readonly readers?: readonly Reader[] | undefined;
   /** Its failure leaves the client's response as it is: the node only serves a copy, or its branch decides. */
   readonly keepsResponse?: boolean;
+  /** The index of the next node that sees a server's error response, or `endOfFlow`. */
+  readonly nextForErrors?: number;
   readonly schema?: Pick<FilterSchema, 'role' | 'decorates' | 'results' | 'answers' | 'identifies'> | undefined;
 }
 
@@ -271,12 +274,13 @@ export class PipelineInstance implements RunningFlow {
     const recorded = this.record(ctx, node, result);
     if (isShortcut) recorded.shortcut = returned;
     ctx.shared.sideEffects?.recordCall(ctx, result);
+    if (ctx.serverError !== null) return result === '' ? (node.nextForErrors ?? endOfFlow) : endOfFlow;
     const target = node.jumps?.get(result);
     if (target !== undefined) return target;
     ctx.unmapped = result !== '';
     if (result === '') return index + 1;
     if (hasFailedUnseen(ctx, node, result)) ctx.answer = null;
-    return endOfFlow;
+    return passServerError(ctx, node, result);
   }
 
   /** Called by the context only. */
@@ -318,6 +322,14 @@ function hasFailedUnseen(ctx: Context, node: FlowNode, result: string): boolean 
   return !isChosenResult(result) && !hasServed(node.schema, result, ctx.response);
 }
 
+/** Returns the node at which the flow goes on after `node` has ended it. Only a server's error response goes on. */
+function passServerError(ctx: Context, { nextForErrors = endOfFlow, schema }: FlowNode, result: string): number {
+  if (nextForErrors === endOfFlow || schema?.role !== 'forwarder' || schema.answers?.includes(result) === true)
+    return endOfFlow;
+  ctx.serverError = ServerError.of(ctx, result);
+  return ctx.serverError === null ? endOfFlow : nextForErrors;
+}
+
 /** The code for an error that a filter has thrown. All codes except FilterFailed say that the request was at fault. */
 export function errorCodeOf(thrown: unknown): ProxyErrorCode {
   if (thrown instanceof EffortError) return 'UriTooLong';
@@ -355,6 +367,8 @@ function follow(promise: Promise<string>, token: Deferred): Deferred {
 }
 
 function finish(ctx: Context, end: FlowEnd): void {
+  ctx.serverError?.end(ctx);
+  ctx.serverError = null;
   const done = ctx.flowDone;
   ctx.flow = null;
   ctx.flowDone = null;

@@ -18,11 +18,6 @@ kind: Pipeline
 metadata:
   name: mask-fields
 spec:
-  flow:
-    - filter: proxy
-      # Without the jump, a 500 would end the flow, and reach the client with all its fields.
-      jumpIf: { unavailable: mask }
-    - filter: mask
   filters:
     - name: proxy
       kind: Proxy

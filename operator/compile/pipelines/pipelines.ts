@@ -15,6 +15,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { generatedPrefix, poolPipelineName, unitName } from '#proxy/common/contract/units/names.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
+import { markErrorFilters } from './error-filters.ts';
 import { bearerErrors, withoutBearers } from './bearer.ts';
 import { copyingFilters } from './copies.ts';
 import { withCanonicalPem } from './filter-tls.ts';
@@ -331,7 +332,8 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
   const at = { object, path: `${path}.flow` };
   const steps = compileSteps(read, spec.flow, { filters: known, source, place: at, runsLast: input.stage === 'after' });
   const flow = compileFlow(spec.flow, results, { ...at, values: steps.values });
-  const nodes = spec.flow.length === 0 ? withoutBearers(flow.flow, known) : flow.flow;
+  const inOrder = spec.flow.length === 0 ? withoutBearers(flow.flow, known) : null;
+  const nodes = inOrder === null ? flow.flow : input.stage === undefined ? inOrder : markErrorFilters(inOrder, known);
   for (const name of copyingFilters(nodes, known, input.stage)) {
     // Warnings read the written spec, and proxies get the compiled one.
     const [filter, content] = [known.get(name), filters.find((one) => one.name === name)];

@@ -49,6 +49,7 @@ export const customSchema = defineFilterSchema({
   results: ['responded'] as string[],
   answers: ['responded'],
   runsModule: true,
+  seesErrors: true,
   checkedOnLoad: () => 'that the module of a Custom filter loads and accepts its `spec`',
   access: { ...harmless('timeout'), ...each(noDirection, 'module', 'spec') },
   guesses: { typescript: 'module', javascript: 'module', script: 'module', lua: 'module', plugin: 'module' },

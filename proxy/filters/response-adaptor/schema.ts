@@ -45,6 +45,7 @@ export const responseAdaptorSchema = defineFilterSchema({
       'run it after the filter that responds, or only set `finalHeader`',
   }),
   decorates: 'reached',
+  seesErrors: true,
   access: {
     ...harmless('body', 'compress', 'decompress'),
     ...each(noDirection, 'template', 'leftDelim', 'rightDelim'),

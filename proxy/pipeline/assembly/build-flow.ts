@@ -111,6 +111,7 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBra
     return schema?.role === 'responder' && schema.answers !== undefined ? 'adaptor' : schema?.role;
   });
   const readers = readersByNode(nodes, roles);
+  const lastForErrors = flow.findLastIndex(({ seesErrors }) => seesErrors);
   const copying = copyingNodes(flow, deps.filterOf);
   return nodes.map(({ name, namespace, filter, jumps: mapped, schema, place }, index) => {
     const path = flow[index]?.path;
@@ -126,7 +127,8 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBra
     const step = steps[index];
     if (step !== undefined) step.readers = own ?? [];
     const keepsResponse = isInBranch || copying.has(flow[index] as NodeContent);
-    return { name, namespace, filter, step, place, jumps, schema, setPath, readers: own, keepsResponse };
+    const nextForErrors = lastForErrors > index ? flow.findIndex((one, at) => at > index && one.seesErrors) : endOfFlow;
+    return { name, namespace, filter, step, place, jumps, schema, setPath, readers: own, keepsResponse, nextForErrors };
   });
 }
 
