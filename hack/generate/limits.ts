@@ -3,6 +3,7 @@
 import { maxReportedCounters } from '#proxy/common/contract/reports/rate-use.ts';
 import { maxStates } from '#proxy/common/contract/reports/live-state.ts';
 import { maxReportBytes, maxUnitBytes } from '#proxy/common/contract/messages.ts';
+import { defaultMaxBody } from '#proxy/common/contract/units/route-plan.ts';
 import { announcedHeadBytes } from '#proxy/protocols/http2/limits.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { maxRegoBytes, regoTimeoutMs } from '#operator/control/sources/rego/opa-build.ts';
@@ -19,7 +20,6 @@ import { maxEffort, maxPatternLength } from '#proxy/common/primitives/text/regex
 import { defaultEntryBytes } from '#proxy/toolkit/cache/policy.ts';
 import { defaultCacheBytes } from '#proxy/runtime/main/cache.ts';
 import { maxBytes } from '#proxy/common/process/memory-room.ts';
-import { defaultMaxBody } from '#proxy/runtime/request/request-limits.ts';
 import { proxySettingsSchema } from '#proxy/settings.ts';
 import { connectTimeoutMs } from '#proxy/upstream/connections/connect.ts';
 import { concurrentChecks } from '#proxy/upstream/health/health-checker.ts';

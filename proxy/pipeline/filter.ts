@@ -383,8 +383,6 @@ export interface FilterInstance<R extends string = string> extends HasStates {
   dispose?(): void;
   /** Accepts CONNECT requests, which never reach a pipeline without such a filter. */
   readonly connects?: true;
-  /** Replaces the default of `clientMaxBodySize` for routes to its pipeline. */
-  readonly maxBodySize?: number;
   /** The filter caches responses, and needs `ctx.originalRequest`. */
   readonly caches?: boolean;
   /** Query parameters from which it reads credentials. The access log masks them, even if the flow ends before it. */

@@ -62,6 +62,7 @@ export interface PipelineParts {
   readonly hash?: string;
   readonly identifyingFilters?: number;
   readonly outlook?: Outlook;
+  readonly maxBodySize?: number;
 }
 
 /** A former version of an upstream, which stays usable until release(). */
@@ -109,7 +110,7 @@ export class PipelineInstance implements RunningFlow {
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
     this.edge = parts.filters.map(({ instance }) => instance.edge).reduce(prevailingEdge, null);
     this.reroutes = parts.filters.some(({ instance }) => instance.reroutes === true);
-    this.maxBodySize = Math.max(0, ...parts.filters.map(({ instance }) => instance.maxBodySize ?? 0));
+    this.maxBodySize = parts.maxBodySize ?? 0;
     this.nodes = parts.nodes;
     this.now = parts.now;
   }
@@ -174,9 +175,20 @@ export class PipelineInstance implements RunningFlow {
 
   /** Another instance with the same filters, which counts its own requests. The caller must release() it once. */
   copy(): PipelineInstance {
-    const { name, title, nodes, data, now, hash, identifyingFilters, outlook } = this;
+    const { name, title, nodes, data, now, hash, identifyingFilters, outlook, maxBodySize } = this;
     const filters = this.filters.map((filter) => filter.retain());
-    return new PipelineInstance({ name, title, nodes, filters, data, now, hash, identifyingFilters, outlook });
+    return new PipelineInstance({
+      name,
+      title,
+      nodes,
+      filters,
+      data,
+      now,
+      hash,
+      identifyingFilters,
+      outlook,
+      maxBodySize,
+    });
   }
 
   /** The version of `pool` for this instance's requests. Undefined if that is still the current version. */

@@ -24,12 +24,11 @@ export interface PipelineTraits {
 export function originalRequestOf(
   { head, peer }: Pick<Exchange, 'head' | 'peer'>,
   path: string,
-  pipelines: readonly (PipelineTraits | null)[],
+  pipelines: readonly PipelineTraits[],
 ): OriginalRequest {
   let route = path;
   let identifyingFilters = Number((peer.tls?.certificate ?? null) !== null);
   for (const pipeline of pipelines) {
-    if (pipeline === null) continue;
     route += ` ${pipeline.hash}`;
     identifyingFilters += pipeline.identifyingFilters;
   }

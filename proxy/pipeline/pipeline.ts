@@ -2,6 +2,7 @@
 // operator), builds or reuses the filters, and puts them into the flow. The runtime calls it while preparing a change.
 // A throw rejects this unit and does not affect running pipelines.
 
+import { declaredBodyLimit } from '#proxy/common/contract/filter-schema.ts';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { type FilterLookup, outlookOf } from '#proxy/common/contract/logins/later-rules.ts';
 import { nodeIds } from '#proxy/common/contract/units/flow.ts';
@@ -54,6 +55,7 @@ export function preparePipeline(
       identifyingFilters: filters.filter(({ name }) => schemas.get(name)?.identifies === true && !bearers.has(name))
         .length,
       outlook: outlookOf(flow, filterOf),
+      maxBodySize: declaredBodyLimit(schemas.values()),
       nodes: buildNodes(flow, { wholeFlow: flow, schemas, filterOf, held, timer: deps.timer, pipeline, ...steps }),
       // The copy has no spare capacity.
       filters: filters.slice(),

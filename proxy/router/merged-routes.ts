@@ -110,7 +110,6 @@ export class MergedRoutes<T> {
       out.rule = rule;
       out.path = path;
       out.slot = path.slot;
-      out.clientMaxBodySize = path.clientMaxBodySize || owner.content.clientMaxBodySize;
       return path.slot === null || path.slot.current === null ? 'RouteUnavailable' : null;
     }
     if (!isKept || rival === null || rival.specificity > regexpSpecificity) return refusal;

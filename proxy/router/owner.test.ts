@@ -298,16 +298,6 @@ describe('the result of a match', () => {
     expect(match.slot).toBe(slot);
   });
 
-  it('the body limit comes from the path, else from the owner', () => {
-    const router = owner([rule({ paths: [path({ path: '/a', clientMaxBodySize: -1 }), path()] })], {
-      clientMaxBodySize: 7,
-    });
-    router.route(request('/a'), me, match);
-    expect(match.clientMaxBodySize).toBe(-1);
-    router.route(request('/b'), me, match);
-    expect(match.clientMaxBodySize).toBe(7);
-  });
-
   it('nothing remains of the previous lookup', () => {
     const router = withPaths({ path: '/a' });
     router.route(request('/a'), me, match);

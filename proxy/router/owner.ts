@@ -45,7 +45,6 @@ export class OwnerRouter<T = unknown> {
   readonly content: OwnerPolicy;
   readonly rules: CompiledRule<T>[];
   private readonly ipFilter: IpFilter | null;
-  private readonly clientMaxBodySize: number;
   private readonly groups: RuleGroups<T>;
   /** Hosts of the rules replaced since the host table last fetched the changes. */
   private touched: Map<string, CompiledHost> | null = null;
@@ -57,7 +56,6 @@ export class OwnerRouter<T = unknown> {
     this.precedence = precedence;
     this.content = policies.shared(policy);
     this.ipFilter = compileIpFilter(name, 'ipFilter', content.ipFilter);
-    this.clientMaxBodySize = content.clientMaxBodySize;
     this.groups = new RuleGroups(content.semantics);
     this.rules = [...rules];
     if (content.semantics === 'radix') for (const rule of rules) rule.patterns();
@@ -85,7 +83,6 @@ export class OwnerRouter<T = unknown> {
     text = decodedPathOf(head.target),
   ): ProxyErrorCode | null {
     out.reset(this, text);
-    out.clientMaxBodySize = this.clientMaxBodySize;
     if (this.ipFilter !== null && !this.ipFilter.allows(realIp)) return 'IpDenied';
     const host = hostOf(head.destination ?? head.authority);
     if (host === null) return 'NoRoute';

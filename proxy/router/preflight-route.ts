@@ -1,14 +1,14 @@
 // A CORS preflight uses OPTIONS to ask whether another method is allowed. A path that matches only that other method
 // never sees OPTIONS, so the preflight is routed like the request that it announces.
 
+import { type Route, seesRequest, type Stage } from '#proxy/common/contract/units/route-plan.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { RouteMatch } from './route-match.ts';
 
 interface Routing<T> {
   route(head: RequestHead, out: RouteMatch<T>): ProxyErrorCode | null;
-  /** Looks up one of the owner's pipelines by unit name. */
-  pipeline(name: string): T | null;
+  stagesOf(route: Route<T>): readonly Stage<T>[];
   answersPreflights(pipeline: T): boolean;
 }
 
@@ -25,8 +25,6 @@ export function preflightRoute<T>(
   if (routing.route({ ...head, method }, match) !== null) return null;
   const { owner, path } = match;
   if (owner === null || path === null || path.methods.length === 0 || path.methods.includes('OPTIONS')) return null;
-  const { before } = owner.content;
-  const pipelines: (T | null)[] = [...(path.through ?? []), path.slot].map((slot) => slot?.current ?? null);
-  if (before !== null) pipelines.push(routing.pipeline(before));
-  return pipelines.some((pipeline) => pipeline !== null && routing.answersPreflights(pipeline)) ? match : null;
+  const stages = routing.stagesOf({ owner: owner.content, path }).filter(seesRequest);
+  return stages.some(({ pipeline }) => pipeline !== null && routing.answersPreflights(pipeline)) ? match : null;
 }

@@ -24,8 +24,6 @@ export class RouteMatch<T = unknown> {
   text = '';
   /** The normalised target, if servers could take the original for the path of another route. Otherwise null. */
   target: string | null = null;
-  /** The request body limit in bytes: the path's, otherwise the owner's. Negative = no limit. */
-  clientMaxBodySize = 0;
   /** RadixTree semantics: what the pattern captured, and the parts of its rewrite target. */
   captures: Captures | null = null;
   rewrite: readonly RewritePart[] | null = null;

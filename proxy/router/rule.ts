@@ -58,7 +58,7 @@ export interface CompiledPath<T = unknown> {
   readonly through: readonly PipelineSlot<T>[] | null;
   /** Pipelines that run after it, with their conditions as in the unit. */
   readonly after:
-    | readonly { readonly slot: PipelineSlot<T>; readonly depth: number; readonly always: boolean }[]
+    | readonly { readonly pipeline: PipelineSlot<T>; readonly depth: number; readonly always: boolean }[]
     | null;
   readonly rewritesLast: boolean;
   /** If set, the path redirects to HTTPS. */
@@ -207,7 +207,7 @@ function compilePath<T>(
     // Fields that every request reads are kept together.
     slot: content.pipeline === null ? null : slot(content.pipeline),
     through: content.through?.map((name) => slot(name)) ?? null,
-    after: content.after?.map(({ pipeline, ...when }) => ({ ...when, slot: slot(pipeline) })) ?? null,
+    after: content.after?.map(({ pipeline, ...when }) => ({ ...when, pipeline: slot(pipeline) })) ?? null,
     rewritesLast: content.rewritesLast === true,
     redirect: content.redirect ?? null,
     clientMaxBodySize: content.clientMaxBodySize,

@@ -104,14 +104,13 @@ export class Search<T> {
     out.rule = rule;
     out.path = path;
     out.slot = path.slot;
-    if (path.clientMaxBodySize !== 0) out.clientMaxBodySize = path.clientMaxBodySize;
     if (pattern !== null) {
       out.rewrite = pattern.rewrite;
       if (!pattern.pattern.isStatic) out.captures = new Captures(pattern.pattern, this.values);
     }
     if (path.redirect !== null) return null;
     if (path.through?.some(({ current }) => current === null) === true) return 'RouteUnavailable';
-    if (path.after?.some(({ slot }) => slot.current === null) === true) return 'RouteUnavailable';
+    if (path.after?.some(({ pipeline }) => pipeline.current === null) === true) return 'RouteUnavailable';
     return path.slot === null || path.slot.current === null ? 'RouteUnavailable' : null;
   }
 }

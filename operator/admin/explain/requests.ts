@@ -9,6 +9,7 @@ import {
   shownSamples,
   type SeenRequest,
 } from '#proxy/common/contract/reports/seen-requests.ts';
+import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { readAnswers, type AskFleet, type FleetAnswers } from '#operator/fleet/publish/ask-fleet.ts';
@@ -22,7 +23,6 @@ import type {
   ShownRequest,
   MissingAnswer,
 } from './types.ts';
-import { pipelinesOfPath } from '#proxy/common/contract/units/references.ts';
 
 type Units = ReadonlyMap<string, CompiledUnit>;
 
@@ -94,13 +94,13 @@ function merged({ answers }: FleetAnswers<{ requests: SeenRequest[] }>, units: U
     .slice(0, max)
     .map(({ proxy, request }) => {
       const owner = units.get(request.owner)?.unit;
-      const around =
-        owner?.kind === 'owner' && request.steps.length > 0 ? [owner.content.before, owner.content.after] : [];
       const rule = units.get(request.rule)?.unit;
-      const path =
-        rule?.kind === 'rule' && request.steps.length > 0 ? rule.content.paths[request.pathIndex] : undefined;
-      const attached = path === undefined ? [] : pipelinesOfPath(path);
-      const pipelines = [request.pipeline, ...around, ...attached, ...request.attempts.map(({ upstream }) => upstream)];
+      const route = {
+        owner: owner?.kind === 'owner' ? owner.content : null,
+        path: rule?.kind === 'rule' ? rule.content.paths[request.pathIndex] : null,
+      };
+      const run = request.steps.length > 0 ? pipelinesOf(route) : [];
+      const pipelines = [request.pipeline, ...run, ...request.attempts.map(({ upstream }) => upstream)];
       const objects = originsOf(units, [request.rule || request.owner]);
       return { ...request, proxy, objects, pipelineObjects: originsOf(units, pipelines) };
     });

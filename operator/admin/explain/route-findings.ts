@@ -23,12 +23,11 @@ export function routeFindings<Finding extends Diagnostic>(
   from: Sources<Finding>,
 ): Omit<Finding, 'facts'>[] {
   const { kinds, units, objectOf, findingsOf } = from;
-  const { owner, rule, before, pipeline, after, certificate } = answer;
+  const { owner, rule, pipeline, pipelines, certificate } = answer;
   const originsOf = (names: readonly (string | null | undefined)[]): string[] =>
     names.flatMap((name) => units.get(name ?? '')?.unit.origins ?? []).map(keyOf);
   const pools = pipeline?.upstreams.map(({ name }) => name) ?? [];
-  const attached = [...(pipeline?.through ?? []), ...(pipeline?.after ?? [])];
-  const own = new Set(originsOf([rule, before, pipeline?.name, after, ...attached, ...pools]));
+  const own = new Set(originsOf([rule, ...pipelines, ...pools]));
   const route = selectedRoute(answer, units);
   const keys = new Set([...originsOf([owner, certificate?.name]), ...own]);
   const concerns = (key: string, finding: Finding): boolean => {

@@ -1,9 +1,9 @@
 // Human-readable names. Proxies send only unit names, so the rest comes from what the operator has compiled.
 
+import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import { type StreamContent, streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
-import { pipelinesOfPath } from '#proxy/common/contract/units/references.ts';
 import type { TrafficStats } from './stats.ts';
 import type {
   HostMatch,
@@ -35,10 +35,9 @@ export function pipelinesOfRoute(
   const { unit: rule, part, row } = route;
   const path = unitOf(units, rule, 'rule')?.content.paths[Number(part)];
   // Until the first request after an edit, the statistics still name the route's former pipeline.
-  const names = [row?.pipeline ?? '', ...(path === undefined ? [] : pipelinesOfPath(path))];
+  const names = [row?.pipeline ?? '', ...pipelinesOf({ path })];
   for (const { unit } of units.values()) {
-    if (unit.kind === 'owner' && unit.content.rules.includes(rule))
-      names.push(unit.content.before ?? '', unit.content.after ?? '');
+    if (unit.kind === 'owner' && unit.content.rules.includes(rule)) names.push(...pipelinesOf({ owner: unit.content }));
   }
   return [...new Set(names)].flatMap((name) => unitOf(units, name, 'pipeline') ?? []);
 }

@@ -1,11 +1,12 @@
 // Narrows `top` to some objects. The scope of an object is everything that its requests pass through: for a Service,
 // for example, the pipelines that call it and the routes that lead there.
 
+import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { TrafficStats } from './stats.ts';
 import { readStats, type FleetStats } from './read-stats.ts';
 import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
 import { maxNames, maxRows, type StatsKind, type FullQuery } from '#proxy/common/contract/reports/traffic.ts';
-import { pipelinesOfPath, unitReferences } from '#proxy/common/contract/units/references.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit, Origin } from '#proxy/common/contract/units/units.ts';
 import { unitOf, type Units } from './names.ts';
 import type { TopQuery } from './page.ts';
@@ -69,7 +70,7 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
     },
     hasRoute: ({ unit, part, row }) => {
       const path = unitOf(units, unit, 'rule')?.content.paths[Number(part)];
-      const passed = [row.pipeline, ...(path === undefined ? [] : pipelinesOfPath(path))];
+      const passed = [row.pipeline, ...pipelinesOf({ path })];
       return ownRules.has(unit) || covered.has(unit) || passed.some((name) => ownPipelines.has(name));
     },
   };

@@ -98,10 +98,9 @@ function ownerText({ listener, owner, rule, origins }: Answer, unitNames: boolea
   return isRepeated || nameOf(owner) === nameOf(listener ?? '') ? null : owner;
 }
 
-function pipelineRows({ pipeline, before, after, rule }: Answer, nameOf: Naming): Row[] {
+function pipelineRows({ pipeline, pipelines, rule }: Answer, nameOf: Naming): Row[] {
   if (pipeline === null) return [];
-  const all = [before, ...(pipeline.through ?? []), pipeline.name, ...(pipeline.after ?? []), after];
-  const names = all.flatMap((unit) => (unit === null ? [] : nameOf(unit)));
+  const names = pipelines.map(nameOf);
   // The pipelines that an Ingress or a route generates would only repeat its name.
   const isGenerated = names.every((name) => name === nameOf(rule ?? ''));
   return [

@@ -1,6 +1,7 @@
 // Asks the proxy's router where the callback of a login leads.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import { seesRequest } from '#proxy/common/contract/units/route-plan.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { HostTable } from '#proxy/router/hosts/host-table.ts';
@@ -28,10 +29,10 @@ export class CallbackRouter {
     const head = headOf({ method: 'GET', scheme: 'https', authority, target: pathname + search, headers: [], ip });
     const routings = this.tables.map((table) => routeHead(this.units, table, head, ip));
     if (routings.some(({ refusal }) => refusal === 'IpDenied' || refusal === 'RouteUnavailable')) return null;
-    return routings.map(({ match, refusal, filters }) => {
-      const own = [...(match.path?.through ?? []), match.slot].map((slot) => slot?.name ?? '');
-      const ofRoute = refusal === null ? [match.owner?.content.before ?? '', ...own] : [];
-      return [...(filters?.content.listenerFilters?.pipelines ?? []), ...ofRoute];
-    });
+    return routings.map(({ plan, refusal }) =>
+      plan.stages
+        .filter((stage) => (refusal === null ? seesRequest(stage) : stage.scope === 'listener'))
+        .map(({ name }) => name),
+    );
   }
 }

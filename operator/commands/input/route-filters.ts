@@ -6,6 +6,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import { allNodes } from '#proxy/common/contract/units/flow.ts';
+import { listenerPipelinesOf, seesRequest, stagesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { PathContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 
@@ -63,13 +64,12 @@ export function routesOf(units: Units): Route[] {
     return owner.content.rules.flatMap((name) => {
       const rule = units.get(name)?.unit;
       if (rule?.kind !== 'rule') return [];
-      const listener = units.get(rule.content.listenerFilters ?? '')?.unit;
-      const outer = listener?.kind === 'owner' ? (listener.content.listenerFilters?.pipelines ?? []) : [];
+      const listenerPipelines = listenerPipelinesOf(rule.content, (unit) => units.get(unit)?.unit);
       const hosts = rule.content.hosts.filter(({ value }) => value !== '').map(hostText);
       return rule.content.paths.map((path) => ({
-        pipelines: [...outer, owner.content.before, ...(path.through ?? []), path.pipeline].filter(
-          (one) => one !== null,
-        ),
+        pipelines: stagesOf({ listenerPipelines, owner: owner.content, path })
+          .filter(seesRequest)
+          .flatMap((stage) => stage.name || []),
         hosts,
         path,
       }));

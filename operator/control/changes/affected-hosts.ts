@@ -6,7 +6,8 @@
 
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { hostText } from '#proxy/common/contract/units/host-text.ts';
-import { pipelinesOfPath, unitReferences } from '#proxy/common/contract/units/references.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { listenerPipelinesOf, pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { AnyUnit, HostMatch, PathContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { addAll, getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -140,25 +141,15 @@ function routeReader(
       return [name, ...(unit === undefined ? [] : unitReferences(unit).flatMap(withReferences))];
     });
   return (owner, rule) => {
-    const { listener, before, after, certificates = [] } = owner.content;
-    const first = [...(listenerPipelinesOf(rule, lookup) ?? []), before];
+    const { listener, certificates = [] } = owner.content;
+    const listenerPipelines = listenerPipelinesOf(rule.content, (name) => lookup(name)?.unit);
     const changedCertificates = certificates.filter((name) => changed.has(name));
     const ofListener = [listener, ...changedCertificates].concat(rule.content.listenerFilters ?? []);
     return rule.content.paths.map((path) => {
-      const pipelines = [...first, ...pipelinesOfPath(path), after].filter((name) => name !== null);
+      const pipelines = pipelinesOf({ listenerPipelines, owner: owner.content, path });
       return { owner, rule, path, pipelines, units: [...pipelines, ...ofListener].flatMap(withReferences) };
     });
   };
-}
-
-/**
- * Returns the pipelines of a Gateway listener's filters, which run before the rule. Returns null if the filters cannot
- * run, in which case the rule serves no requests.
- */
-export function listenerPipelinesOf({ content }: Unit<'rule'>, lookup: UnitLookup): readonly string[] | null {
-  if (content.listenerFilters === undefined) return [];
-  const owner = lookup(content.listenerFilters)?.unit;
-  return owner?.kind === 'owner' ? (owner.content.listenerFilters?.pipelines ?? null) : null;
 }
 
 function differs({ before, after }: HostRoutes, changed: ReadonlySet<string>): boolean {

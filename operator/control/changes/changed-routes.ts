@@ -2,7 +2,7 @@
 // and for the requests that a removed route leaves to other routes.
 
 import { type ErrorCause, routeKeyOf } from '#proxy/common/contract/reports/host-traffic.ts';
-import { pipelinesOfPath } from '#proxy/common/contract/units/references.ts';
+import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import { anchoredLiteral } from '#proxy/common/primitives/text/regexp.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
@@ -60,7 +60,7 @@ export function mayConcern({ rule, pipeline, error }: ErrorCause, change: Change
   if (error === 'NoRoute') return change.removed.length > 0;
   const unit = lookup(rule)?.unit;
   if (unit?.kind !== 'rule' || change.editedRules.has(rule)) return true;
-  const serving = unit.content.paths.filter((path) => pipelinesOfPath(path).includes(pipeline));
+  const serving = unit.content.paths.filter((path) => pipelinesOf({ path }).includes(pipeline));
   return (serving.length > 0 ? serving : unit.content.paths).some((path) => mayInherit(startOf(path), change.removed));
 }
 

@@ -6,19 +6,13 @@ import { peerSettings } from '#operator/resources/http-server/peers.ts';
 import type { AccessFields, AccessGroup } from '#proxy/common/contract/access.ts';
 import { allNodes } from '#proxy/common/contract/units/flow.ts';
 import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
+import { listenerPipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import { type AnyUnit, type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { filterSchemas, upstreamAccess } from '#proxy/filters/schemas.ts';
 import type { z } from 'zod';
 import { fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
-import {
-  type HostRoutes,
-  listenerPipelinesOf,
-  type Route,
-  servesHttp,
-  type UnitLookup,
-  type UnitVersions,
-} from './affected-hosts.ts';
+import { type HostRoutes, type Route, servesHttp, type UnitLookup, type UnitVersions } from './affected-hosts.ts';
 
 type Filter = PipelineContent['filters'][number];
 
@@ -120,7 +114,12 @@ function restrictionsOf({ owner, rule, path, pipelines }: Route, lookup: UnitLoo
   ];
   const encryption = [port?.tls, owner.content.tls, owner.content.certificates, path.redirect];
   const bodyLimit = path.clientMaxBodySize || owner.content.clientMaxBodySize;
-  const order = [listenerPipelinesOf(rule, lookup), flows, owner.content.fallthrough, path.matchOrder];
+  const order = [
+    listenerPipelinesOf(rule.content, (name) => lookup(name)?.unit),
+    flows,
+    owner.content.fallthrough,
+    path.matchOrder,
+  ];
   return [addresses, encryption, path.callers, bodyLimit, order, steps];
 }
 

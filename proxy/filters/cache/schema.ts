@@ -11,6 +11,7 @@ export const cacheSchema = defineFilterSchema({
   spec,
   results: [],
   role: 'adaptor',
+  replaysResponses: true,
   placement: () => ({ afterCall: 'nothing is cached' }),
   access: { memoryCache: cacheAccess },
   guesses: { proxycache: '', memorycache: '' },

@@ -81,6 +81,7 @@ const common = {
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited', 'accepted'],
   answers: ['accepted'],
   role: 'forwarder',
+  waitsForServers: true,
   sendsSteps: true,
   access,
   status: 'stable',

@@ -12,6 +12,8 @@ export interface StepResult {
   /** The index of the step that ends the filter. Absent if the filter runs to its end. */
   readonly step?: number;
   readonly result: string;
+  /** For an alternative: the path and query with which the request would leave the filter. */
+  readonly target?: string;
 }
 
 export interface PredictedResult extends StepResult {
@@ -80,7 +82,7 @@ export function predictResult(steps: readonly Step[], variables: Variables, know
     result ??= reroute === true ? 'rerouted' : undefined;
     if (result === undefined) continue;
     if (applies === 'yes') return end({ step, result, knowsLocation });
-    alternatives.push({ step, result });
+    alternatives.push({ step, result, target: variables.request.target });
   }
   return end({ result: '' });
 }

@@ -5,7 +5,6 @@ import type { PredictedResponse } from '#proxy/common/contract/reports/explanati
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { plainPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
-import { cacheSchema } from '#proxy/filters/cache/schema.ts';
 import { corsAdaptor } from '#proxy/filters/cors-adaptor/filter.ts';
 import { envoyEdgeSchema } from '#proxy/filters/envoy-edge/schema.ts';
 import { mock } from '#proxy/filters/mock/filter.ts';
@@ -34,6 +33,8 @@ export interface FilterOutcome extends StepResult {
   /** The filter makes the response, but its status cannot be predicted. */
   readonly isOpaque?: boolean;
   readonly knowsLocation?: boolean;
+  /** All that the filter does to the request's path has been done. */
+  readonly hasRewritten?: boolean;
   /** Set if an address list makes the response. */
   readonly cause?: PredictedResponse['cause'] | undefined;
 }
@@ -59,7 +60,6 @@ export function outcomeOf(filter: Filter, dry: DryRequest, jumps: readonly strin
     knowledge.knowsHeaders &&= spec['header'] === undefined;
     return isPlain ? passes : mayRespond;
   }
-  if (kind === cacheSchema.kind) return mayRespond;
   const redirecting = [redirector, redirectorV2].find(({ schema }) => schema.kind === kind);
   if (redirecting !== undefined) {
     if (!knowledge.knowsUrl && spec['always'] !== true) return mayRespond;
@@ -69,7 +69,7 @@ export function outcomeOf(filter: Filter, dry: DryRequest, jumps: readonly strin
 }
 
 function rewriterOutcome(steps: readonly Step[], { ctx, request, knowledge }: DryRequest): FilterOutcome {
-  const outcome = predictResult(steps, variablesOf(ctx, request), knowledge);
+  const outcome = { ...predictResult(steps, variablesOf(ctx, request), knowledge), hasRewritten: true };
   const { when = [] } = steps[outcome.step ?? -1] ?? {};
   const isList = when.length > 0 && when.every(({ value, within }) => value === '$remote_addr' && within !== undefined);
   if (outcome.result === 'rerouted') return { ...outcome, isOpaque: true };
@@ -84,7 +84,7 @@ function adapted({ method, host, path, header }: RequestAdaptorSpec, dry: DryReq
   // Type-safe because no value refers to a Secret.
   const literal = isLiteral ? (header as Parameters<typeof compileChanges>[0]['header']) : undefined;
   applyChanges(dry.ctx, dry.request, compileChanges({ method, host, path, header: literal }));
-  return passes;
+  return { ...passes, hasRewritten: true };
 }
 
 /** Whether a template has no actions, so that it always prints the same response. */
@@ -116,7 +116,9 @@ function handled(definition: FilterDefinition, { name, spec }: Filter, { ctx }: 
 
 /** Assumes that the filter lets the request pass, and forgets what the filter may change. */
 function unpredictable({ kind, spec }: Filter, knowledge: Knowledge, jumps: readonly string[]): FilterOutcome {
-  const { role, identifies, decorates, changesPath, refusals, neverPasses } = filterSchemas.get(kind) ?? {};
+  const { role, identifies, decorates, changesPath, refusals, neverPasses, replaysResponses } =
+    filterSchemas.get(kind) ?? {};
+  if (replaysResponses === true) return mayRespond;
   if (role === undefined || changesPath?.(spec) === true) knowledge.knowsUrl = false;
   if (identifies === true || (role !== 'guard' && decorates === undefined)) knowledge.knowsHeaders = false;
   if (role === 'responder' || neverPasses?.(spec) === true) return { ...passes, isOpaque: true };

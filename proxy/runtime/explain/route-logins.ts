@@ -3,25 +3,17 @@
 import {
   type FilterLookup,
   isAlwaysPublic,
+  modeOf,
   outlookOf,
   type PublicPathUse,
   publicPathUse,
-  type RouteStage,
 } from '#proxy/common/contract/logins/later-rules.ts';
 import { compilePublicPaths, type PublicPath } from '#proxy/common/contract/logins/public-paths.ts';
 import { allNodes } from '#proxy/common/contract/units/flow.ts';
-import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
+import { seesRequest } from '#proxy/common/contract/units/route-plan.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
-import { contentOf, type Units } from './dry-run.ts';
-
-interface Route {
-  /** The pipelines of the listener's filters. */
-  readonly outer: readonly string[];
-  readonly owner: Pick<OwnerContent, 'before' | 'fallthrough'>;
-  /** The attached pipelines, and then the path's own. */
-  readonly inner: readonly string[];
-}
+import type { Plan } from './dry-run.ts';
 
 export interface RouteLogin {
   readonly pipeline: string;
@@ -31,12 +23,8 @@ export interface RouteLogin {
 }
 
 /** The logins that have public paths, with an entry for each of their nodes. With `head`, only those that list its path. */
-export function loginsOf(units: Units, { outer, owner, inner }: Route, head?: RequestHead): RouteLogin[] {
-  const stages = [
-    ...outer.map((name) => stageOf(units, name, 'listener')),
-    stageOf(units, owner.before ?? '', owner.fallthrough.beforePipeline ? 'fallthrough' : undefined),
-    ...inner.map((name) => stageOf(units, name)),
-  ];
+export function loginsOf(plan: Plan, head?: RequestHead): RouteLogin[] {
+  const stages = plan.stages.filter(seesRequest).map(withOutlook);
   const logins: RouteLogin[] = [];
   // A request with the claims of an earlier filter can pass the later rules, so its public paths count.
   let mayHaveClaims = false;
@@ -66,12 +54,12 @@ export function publicPathNotes(logins: readonly RouteLogin[]): string {
   return [...new Set(notes)].join('');
 }
 
-function stageOf(units: Units, name: string, mode?: RouteStage['mode']) {
-  const { flow = [], filters = [] } = contentOf(units.get(name), 'pipeline') ?? {};
+function withOutlook(stage: Plan['stages'][number]) {
+  const { flow = [], filters = [] } = stage.pipeline ?? {};
   const filterOf: FilterLookup = (wanted) => {
     const { kind = '', spec = {} } = filters.find((filter) => filter.name === wanted) ?? {};
     const schema = filterSchemas.get(kind);
     return schema && { schema: schema.expandsTo ?? schema, spec };
   };
-  return { name, mode, flow, filterOf, outlook: outlookOf(flow, filterOf) };
+  return { name: stage.name, mode: modeOf(stage), flow, filterOf, outlook: outlookOf(flow, filterOf) };
 }

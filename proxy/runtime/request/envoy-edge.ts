@@ -2,39 +2,36 @@
 // normalises the path, and removes the headers that only Envoy may set. Envoy does so before it routes. Here the first
 // route reveals that the rules apply, so a request that they have changed is routed again.
 
+import { seesRequest } from '#proxy/common/contract/units/route-plan.ts';
 import { type Edge, prevailingEdge } from '#proxy/pipeline/edge.ts';
-import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { envoyForm } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { RouteMatch } from '#proxy/router/route-match.ts';
 import type { RequestRun } from './request-run.ts';
+import type { Stages } from './request-stages.ts';
 
 const escapedSlash = /%2f|%5c/gi;
 
 /**
  * Applies the rules of the matched route, if it has any, to the head of the request, or responds. Returns the head to route
- * again, or null if the route stands. `before` is the owner's pipeline that runs first.
+ * again, or null if the route stands.
  */
-export function enterRouteEdge(
-  run: RequestRun,
-  before: PipelineInstance | null | undefined,
-  { path, slot }: RouteMatch<PipelineInstance>,
-): RequestHead | null {
+export function enterRouteEdge(run: RequestRun, stages: Stages): RequestHead | null {
   const ofListener = run.route.head.listenerFilters === undefined ? null : run.route.edge;
-  let edge = prevailingEdge(ofListener, before?.edge);
-  if (path?.through) for (const { current } of path.through) edge = prevailingEdge(edge, current?.edge);
-  return enterEdge(run, prevailingEdge(edge, slot?.current?.edge));
+  return enterEdge(run, edgeOf(stages, ofListener));
 }
 
 /** Like enterRouteEdge(), for the pipelines of a listener. */
-export function enterListenerEdge(
-  run: RequestRun,
-  pipelines: readonly { readonly current: PipelineInstance | null }[],
-): RequestHead | null {
-  return enterEdge(run, pipelines.map(({ current }) => current?.edge).reduce(prevailingEdge, null));
+export function enterListenerEdge(run: RequestRun, stages: Stages): RequestHead | null {
+  return enterEdge(run, edgeOf(stages, null));
+}
+
+function edgeOf(stages: Stages, earlier: Edge | null): Edge | null {
+  let edge = earlier;
+  for (const stage of stages) if (seesRequest(stage)) edge = prevailingEdge(edge, stage.pipeline?.edge);
+  return edge;
 }
 
 function enterEdge(run: RequestRun, edge: Edge | null): RequestHead | null {

@@ -2,6 +2,7 @@
 // They get the headers that the route's pipelines add to all responses. No other filter runs, so nothing is counted or
 // called.
 
+import { seesRequest, type Stage } from '#proxy/common/contract/units/route-plan.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors, type Detail } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -19,6 +20,16 @@ export interface Refusal {
   readonly code: ProxyErrorCode;
   /** For the access log. */
   readonly detail?: Detail;
+}
+
+/** The pipelines that a request would pass, up to the first that is not built, because that one may protect the later ones. */
+export function decoratorsOf(stages: readonly Stage<PipelineInstance>[]): PipelineInstance[] {
+  const pipelines: PipelineInstance[] = [];
+  for (const stage of stages) {
+    if (stage.pipeline === null || !seesRequest(stage)) break;
+    pipelines.push(stage.pipeline);
+  }
+  return pipelines;
 }
 
 /**

@@ -21,16 +21,6 @@ export interface LimitedRequest {
   readonly outcome: RequestOutcome;
 }
 
-/** The limit that 0 selects, as in Easegress. gRPC calls have none by default, since they may stream forever. */
-export const defaultMaxBody = 4 * 1024 * 1024;
-const noLimit = -1;
-
-/** In bytes. A negative result means that there is no limit. */
-export function bodyLimitOf(configured: number, isGrpcCall: boolean): number {
-  if (configured !== 0) return configured;
-  return isGrpcCall ? noLimit : defaultMaxBody;
-}
-
 /** Ends the request when a body of unknown length exceeds `bytes`. */
 export function limitBody(run: LimitedRequest, request: PipelineRequest, bytes: number): void {
   if (!needsCounting(request.body, bytes)) return;

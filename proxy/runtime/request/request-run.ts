@@ -4,7 +4,7 @@
 //
 //   refuse, respondEmpty, respondEarly ──────────────────────┐
 //   startListenerFilters ─▶ request.ts routes the request    │
-//   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
+//   start ─▶ the stages of the route's plan ─▶ answer ───────┼─▶ exchange.onDone ─▶ record
 //              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
 import { maskCredentialParameters } from '#proxy/common/primitives/text/credential-parameters.ts';
@@ -25,8 +25,7 @@ import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { SharedState } from '#proxy/pipeline/shared-state.ts';
 import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
-import type { ListenerFilters } from './attached-pipelines.ts';
-import { decorate, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
+import { decorate, decoratorsOf, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
 import { forwardedRequest } from './request-head.ts';
 import type { EarlyCount, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
@@ -35,11 +34,11 @@ import { grpcEncoderSlot } from '#proxy/pipeline/grpc-encoder.ts';
 import { IncomingCall } from './incoming-call.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
-import { bodyLimitOf, limitBody, startGrpcDeadline, startRouteTimeout } from './request-limits.ts';
+import { limitBody, startGrpcDeadline, startRouteTimeout } from './request-limits.ts';
 import { RequestOutcome } from './request-outcome.ts';
 import { recordOf } from './request-record.ts';
 import { RequestRoute } from './request-route.ts';
-import { RequestStages } from './request-stages.ts';
+import { type ListenerFilters, type Plan, RequestStages } from './request-stages.ts';
 import { routeStagesOf } from './route-stages.ts';
 import type { OpenTunnel } from './tunnels.ts';
 
@@ -159,18 +158,10 @@ export class RequestRun implements OpenRequest {
     this.finish();
   }
 
-  /** Like refuse() or respondEmpty(), with the headers that `pipelines` add to all responses. */
-  respondEarly(
-    answer: PipelineResponse | Refusal,
-    pipelines: readonly (PipelineInstance | null | undefined)[],
-    prepared: PipelineRequest | null = null,
-  ): void {
+  /** Like refuse() or respondEmpty(), with the headers that the pipelines of `plan` add to all responses. */
+  respondEarly(answer: PipelineResponse | Refusal, plan: Plan | null, prepared: PipelineRequest | null = null): void {
     const response = 'code' in answer ? this.outcome.refused(answer) : answer;
-    this.decorate(
-      response,
-      pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined),
-      prepared ?? this.filteredRequest,
-    );
+    this.decorate(response, decoratorsOf(plan?.stages ?? []), prepared ?? this.filteredRequest);
     this.send(response);
   }
 
@@ -204,8 +195,7 @@ export class RequestRun implements OpenRequest {
   }
 
   startListenerFilters(request: PipelineRequest, filters: ListenerFilters): void {
-    this.stages.holdListenerFilters(filters);
-    if (!filters.pipelines.isComplete) return this.refuse('RouteUnavailable');
+    if (!this.stages.holdListenerFilters(filters)) return this.refuse('RouteUnavailable');
     if (request.body !== null && this.isGrpcCall && this.outcome.deadline === null) startGrpcDeadline(this, request);
     this.ctx = this.contextOf(request);
     this.ctx.shared.trace = this.trace ?? null;
@@ -217,8 +207,7 @@ export class RequestRun implements OpenRequest {
     if (request === null) return this.finish();
     // The host has selected the listener, so filters must not change it (GEP-5224).
     request.authority = this.authority;
-    const next = this.stages.nextOfListener();
-    if (next !== null) return this.runStage(next);
+    if (!this.stages.awaitsRoute) return this.runStage();
     if (restartIfEdited()) return;
     // A parallel branch of the route that uses the same namespace must not inherit a copy from before the login and the route.
     this.ctx?.dropNamedRequests();
@@ -226,14 +215,13 @@ export class RequestRun implements OpenRequest {
     route();
   }
 
-  start(request: PipelineRequest, maxBodySize: number): void {
-    const { route, stages } = this;
+  start(request: PipelineRequest, plan: Plan): void {
+    const { route } = this;
     const grpc = request.body !== null && this.isGrpcCall;
     if (grpc && this.outcome.deadline === null) startGrpcDeadline(this, request);
-    const limit = bodyLimitOf(maxBodySize, grpc);
+    const limit = grpc ? plan.maxGrpcBodySize : plan.maxBodySize;
     if (declaredOver(request.body, limit)) {
-      const pipelines = [stages.before, ...(stages.attached?.through ?? []), stages.main];
-      return this.respondEarly({ code: 'PayloadTooLarge', detail: requestOver(limit) }, pipelines, request);
+      return this.respondEarly({ code: 'PayloadTooLarge', detail: requestOver(limit) }, plan, request);
     }
     if (request.body !== null) limitBody(this, request, limit);
     if (this.ctx === null) this.ctx = this.contextOf(request);
@@ -243,8 +231,8 @@ export class RequestRun implements OpenRequest {
     shared.maxBodySize = limit;
     shared.originalRequest = this.originalRequest;
     shared.trace = this.trace ?? null;
-    if (stages.attached !== null) this.earlierTimer = startRouteTimeout(this, stages.main?.requestTimeout ?? 0);
-    this.runStage(stages.first());
+    if (plan.hasAttached) this.earlierTimer = startRouteTimeout(this, plan.main?.requestTimeout ?? 0);
+    this.runStage();
   }
 
   private contextOf(request: PipelineRequest): Context {
@@ -267,21 +255,24 @@ export class RequestRun implements OpenRequest {
 
   private next(end: FlowEnd): void {
     const { ctx, stages } = this;
-    if (ctx === null || end === 'aborted' || stages.current === 'after') return this.finish();
+    const { current, listenerFilters: filters } = stages;
+    if (ctx === null || end === 'aborted' || current === undefined) return this.finish();
     const { rerouting } = this.route;
-    const filters = stages.listenerFilters;
-    if (rerouting !== null && ctx.answer?.reroutes === true && filters === null) return rerouting.leave(this, ctx);
-    if (stages.current !== 'listener') return this.runStage(stages.next(end, ctx));
-    if (end === 'passed' && filters?.pipelines.advance(ctx.answer) === true) this.runListenerFilters(filters);
-    else this.finish();
+    const mayLeave = rerouting !== null && filters === null && current.phase !== 'response';
+    if (mayLeave && ctx.answer?.reroutes === true) return rerouting.leave(this, ctx);
+    stages.advance(end, ctx);
+    const isListenerNext = current.scope === 'listener' && (stages.current !== undefined || stages.awaitsRoute);
+    if (filters !== null && isListenerNext) this.runListenerFilters(filters);
+    else this.runStage();
   }
 
-  /** Runs the pipeline that the stages have just entered, or finishes the request if there is none. */
-  private runStage(pipeline: PipelineInstance | null): void {
+  /** Runs the current stage, or finishes the request if none is left. */
+  private runStage(): void {
     const { ctx, stages } = this;
-    if (ctx === null || pipeline === null) return this.finish();
-    if (stages.current === 'main') {
-      if (stages.attached?.applyRewrite(ctx) === false) {
+    const stage = stages.current;
+    if (ctx === null || !stage?.pipeline) return this.finish();
+    if (stage.phase === 'main') {
+      if (!stages.applyRewrite(ctx)) {
         this.outcome.noteEnd(new ProxyError('BadRequest', prefixEscapeMessage));
         return this.finish();
       }
@@ -291,7 +282,7 @@ export class RequestRun implements OpenRequest {
       }
     }
     stages.announceReaders(ctx);
-    pipeline.run(ctx, this.stageDone);
+    stage.pipeline.run(ctx, this.stageDone);
   }
 
   /** All flows have ended. Callbacks of filters may throw, which fails the request. */

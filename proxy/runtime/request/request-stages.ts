@@ -1,162 +1,186 @@
-// The pipelines of a request, and their order. The request holds them until its exchange ends, even if they are replaced
-// meanwhile.
-//
-//   listener ─▶ before ─▶ through ─▶ main ─▶ attachedAfter ─▶ after
-//
-// The stage `listener` runs the filters of a Gateway's listener. `before` and `after` run the GlobalFilter of the route's
-// owner. `through` and `attachedAfter` run the pipelines that are attached to the path (attached-pipelines.ts).
+// The pipelines that a request holds until its exchange ends, even if they are replaced meanwhile. route-plan.ts lists
+// them, and a StageCursor moves through them. The filters of a Gateway's listener run before the request has a route, so
+// they are a list of their own.
 
-import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
+import {
+  planOf,
+  type Route,
+  type RoutePlan,
+  seesRequest,
+  type Stage,
+} from '#proxy/common/contract/units/route-plan.ts';
+import { type Context, defaultNamespace, type FlowEnd } from '#proxy/pipeline/context.ts';
+import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
-import type { CompiledPath } from '#proxy/router/rule.ts';
+import { recordRewrite } from '#proxy/pipeline/rewritten-path.ts';
+import { type Ending, StageCursor } from '#proxy/pipeline/stage-cursor.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { PoolHandle, Upstream } from '#proxy/upstream/upstream.ts';
-import { AttachedPipelines, type ListenerFilters } from './attached-pipelines.ts';
+import type { ListenerRuntime } from './listener-runtime.ts';
 
-type Stage = 'listener' | 'before' | 'through' | 'main' | 'attachedAfter' | 'after';
+export type Plan = RoutePlan<PipelineInstance>;
+export type Stages = Plan['stages'];
 
-interface Fallthrough {
-  readonly beforePipeline: boolean;
-  readonly pipeline: boolean;
+/** Returns false if the path would leave its prefix. */
+type Rewrite = (request: PipelineRequest) => boolean;
+
+/** The filters of a Gateway's listener, which run before the request is routed. */
+export interface ListenerFilters {
+  /** The name of the owner unit that has the filters. */
+  readonly name: string;
+  readonly stages: Stages;
+  /** The request before the filters changed it. */
+  readonly sent: RequestHead;
+  /** Called before `route`. Returns true if the filters were edited, so that the request has begun again or was refused. */
+  readonly restartIfEdited: () => boolean;
+  /** Called if all filters let the request continue. */
+  readonly route: () => void;
+}
+
+/** The plan of a route, with the pipelines that the listener has at this moment. */
+export function currentPlan(listener: ListenerRuntime, route: Route<PipelineInstance>): Plan {
+  return planOf(route, listener, declaredLimit);
+}
+
+function declaredLimit({ maxBodySize }: PipelineInstance): number {
+  return maxBodySize;
+}
+
+export function builtPipelines(stages: Stages): PipelineInstance[] {
+  return stages.flatMap(({ pipeline }) => pipeline ?? []);
 }
 
 export class RequestStages {
   listenerFilters: ListenerFilters | null = null;
-  before: PipelineInstance | null = null;
-  attached: AttachedPipelines | null = null;
-  main: PipelineInstance | null = null;
-  after: PipelineInstance | null = null;
-  /** The name and the title of `main`, which the record still needs after release(). */
+  /** Null unless the request holds the pipelines of a route. */
+  plan: Plan | null = null;
+  /** The name and the title of the main pipeline, which the record still needs after release(). */
   mainName = '';
   mainTitle = '';
-  /** The stage that runs, or that has run last. */
-  current: Stage = 'before';
-  private fallthrough: Fallthrough | null = null;
+  /** Null before the first stage, and once the response is decided. */
+  private cursor: StageCursor<PipelineInstance> | null = null;
+  private rewrite: Rewrite | null = null;
 
-  holdListenerFilters(filters: ListenerFilters): void {
+  /** Returns false if one of the pipelines is not built, so that the request must be refused. */
+  holdListenerFilters(filters: ListenerFilters): boolean {
+    if (!retainAll(filters.stages)) return false;
     this.listenerFilters = filters;
-  }
-
-  /** Returns false if one of the attached pipelines is not built, so that the request must be refused. */
-  holdAttached(path: CompiledPath<PipelineInstance> | null): boolean {
-    if (path !== null && (path.through !== null || path.after !== null)) this.attached = new AttachedPipelines(path);
-    return this.attached?.isComplete !== false;
-  }
-
-  /** Returns false if one of the owner's pipelines is not built, so that the request must be refused. */
-  hold(
-    main: PipelineInstance,
-    before: PipelineInstance | null | undefined,
-    after: PipelineInstance | null | undefined,
-    fallthrough: Fallthrough,
-  ): boolean {
-    this.main = main;
-    this.mainName = main.name;
-    this.mainTitle = main.title;
-    main.retain();
-    if (before === undefined || after === undefined) return false;
-    this.before = before;
-    this.after = after;
-    this.fallthrough = fallthrough;
-    before?.retain();
-    after?.retain();
+    this.cursor = new StageCursor(filters.stages);
     return true;
   }
 
-  /** All pipelines that the request passes on its way to the response, if one of them has a cache. Otherwise null. */
-  aroundCache(): (PipelineInstance | null)[] | null {
-    const { listenerFilters: filters, before, main, after } = this;
-    const own = this.attached?.through ?? noPipelines;
-    const through = filters === null ? own : [...filters.pipelines.through, ...own];
-    const cachesEarlier = through !== noPipelines && through.some(({ caches }) => caches);
-    const hasCache = main?.caches === true || cachesEarlier || before?.caches === true || after?.caches === true;
-    return hasCache ? [before, ...through, main, after] : null;
+  /** Returns false if one of the pipelines is not built, so that the request must be refused. */
+  hold(plan: Plan): boolean {
+    if (plan.main === null) return false;
+    this.mainName = plan.main.name;
+    this.mainTitle = plan.main.title;
+    if (!retainAll(plan.stages)) return false;
+    this.plan = plan;
+    this.cursor = new StageCursor(plan.stages);
+    return true;
   }
 
-  /** Enters the next pipeline of the listener's filters. Null if all have run. */
-  nextOfListener(): PipelineInstance | null {
-    const next = this.listenerFilters?.pipelines.nextThrough() ?? null;
-    return next === null ? null : this.enter('listener', next);
+  /** The stages that the request holds, in order. */
+  get all(): Stages {
+    const ofRoute = this.plan?.stages ?? noStages;
+    return this.listenerFilters === null ? ofRoute : [...this.listenerFilters.stages, ...ofRoute];
   }
 
-  /** Enters the first pipeline of the route. */
-  first(): PipelineInstance | null {
-    return this.before === null ? this.towardsMain() : this.enter('before', this.before);
+  /** The stage that runs, or that is about to run. */
+  get current(): Stage<PipelineInstance> | undefined {
+    return this.cursor?.current;
   }
 
-  /**
-   * Enters the pipeline of the route that follows the flow which has just ended. Null if none follows. If a flow has ended
-   * early, the following pipelines are skipped unless the owner has `fallthrough`.
-   */
-  next(end: FlowEnd, ctx: Context): PipelineInstance | null {
-    const { current, attached, after } = this;
-    const passed = end === 'passed';
-    if (current === 'before') return passed || this.fallthrough?.beforePipeline === true ? this.towardsMain() : null;
-    if (attached !== null) {
-      if (current === 'through' && passed && attached.advance(ctx.answer)) return this.towardsMain();
-      // Flows that are generated from annotations jump to END after a backend has responded.
-      const outer = attached.nextAfter(passed || (current !== 'through' && end === 'ended' && !ctx.unmapped));
-      if (outer !== null) return this.enter('attachedAfter', outer);
-    }
-    return after !== null && (passed || this.fallthrough?.pipeline === true) ? this.enter('after', after) : null;
+  /** The filters of the listener have all let the request continue, and it has no route yet. */
+  get awaitsRoute(): boolean {
+    return this.cursor?.hasPassedAll === true;
   }
 
-  /** Tells the current pipeline which nodes of later pipelines may read its response. */
-  announceReaders(ctx: Context): void {
-    if (this.after !== null) ctx.laterReaders = this.current === 'after' ? [] : this.after.nodes;
-    else if (this.attached !== null) ctx.laterReaders = this.attached.laterNodes();
-  }
-
-  /** The pipeline `after`, if it has not run and has `fallthrough`. It also adds its headers to the gateway's own responses. */
-  get pendingAfter(): PipelineInstance | null {
-    return this.fallthrough?.pipeline === true && this.current !== 'after' ? this.after : null;
+  /** Leaves the stage whose flow has just ended. */
+  advance(end: FlowEnd, ctx: Context): void {
+    this.cursor?.next(endingOf(end, ctx));
   }
 
   /** No further pipeline runs, because the response is decided. */
   skipRest(): void {
-    this.current = 'after';
+    this.cursor = null;
+  }
+
+  /** For a route whose rewrite follows its attached pipelines. */
+  rewriteLater(rewrite: Rewrite): void {
+    this.rewrite = rewrite;
+  }
+
+  /** Call it before the main stage. False if the rewritten path would leave its prefix. */
+  applyRewrite(ctx: Context): boolean {
+    const request = this.rewrite === null ? undefined : ctx.requests.get(defaultNamespace);
+    if (request === undefined) return true;
+    const { target } = request;
+    const isInside = this.rewrite?.(request) === true;
+    recordRewrite(ctx.shared, target, request.target);
+    return isInside;
+  }
+
+  /** The pipelines that a cached response depends on, if one of them has a cache. Otherwise null. */
+  aroundCache(): PipelineInstance[] | null {
+    const { all } = this;
+    return all.some(hasCache) ? builtPipelines(all.filter(concernsCache)) : null;
+  }
+
+  /** Tells the current pipeline which nodes of later pipelines may read its response. */
+  announceReaders(ctx: Context): void {
+    const { cursor } = this;
+    if (cursor?.stages.at(-1)?.phase !== 'response') return;
+    let readers: PipelineInstance['nodes'] = [];
+    for (const { pipeline } of cursor.laterResponseStages()) readers = readers.concat(pipeline?.nodes ?? []);
+    ctx.laterReaders = readers;
+  }
+
+  /** The owner's last pipeline, if it has `fallthrough` and has not run. It also adds its headers to the gateway's own responses. */
+  get pendingAfter(): PipelineInstance | null {
+    const last = this.cursor?.laterResponseStages().at(-1);
+    return last?.scope === 'owner' && last.condition === 'always' ? last.pipeline : null;
   }
 
   formerVersionOf(pool: PoolHandle): Upstream | undefined {
-    return (
-      this.main?.formerVersionOf(pool) ??
-      this.attached?.formerVersionOf(pool) ??
-      this.before?.formerVersionOf(pool) ??
-      this.after?.formerVersionOf(pool) ??
-      this.listenerFilters?.pipelines.formerVersionOf(pool)
-    );
+    let former = this.plan?.main?.formerVersionOf(pool);
+    for (const { pipeline } of this.all) former ??= pipeline?.formerVersionOf(pool);
+    return former;
   }
 
   /** The query parameters from which the filters of these pipelines read credentials. Null if there are none. */
   credentialParameters(): string[] | null {
     let names: string[] | null = null;
-    const through = [this.listenerFilters?.pipelines.through, this.attached?.through];
-    for (const pipelines of [...through, [this.before, this.main]])
-      for (const pipeline of pipelines ?? noPipelines)
-        for (const { instance } of pipeline?.filters ?? [])
-          if (instance.credentialParameters !== undefined) (names ??= []).push(...instance.credentialParameters);
+    for (const { pipeline } of this.all)
+      for (const { instance } of pipeline?.filters ?? [])
+        if (instance.credentialParameters !== undefined) (names ??= []).push(...instance.credentialParameters);
     return names;
   }
 
   release(): void {
-    this.before?.release();
-    this.main?.release();
-    this.after?.release();
-    this.attached?.release();
-    this.listenerFilters?.pipelines.release();
-    this.listenerFilters = null;
-    this.attached = null;
-    this.before = this.main = this.after = null;
-  }
-
-  private towardsMain(): PipelineInstance | null {
-    const next = this.attached?.nextThrough() ?? null;
-    return next === null ? this.enter('main', this.main) : this.enter('through', next);
-  }
-
-  private enter(stage: Stage, pipeline: PipelineInstance | null): PipelineInstance | null {
-    this.current = stage;
-    return pipeline;
+    for (const { pipeline } of this.all) pipeline?.release();
+    this.listenerFilters = this.plan = this.cursor = this.rewrite = null;
   }
 }
 
-const noPipelines: readonly PipelineInstance[] = [];
+const noStages: Stages = [];
+
+function retainAll(stages: Stages): boolean {
+  for (const { pipeline } of stages) if (pipeline === null) return false;
+  for (const { pipeline } of stages) pipeline?.retain();
+  return true;
+}
+
+function endingOf(end: FlowEnd, { answer, unmapped }: Context): Ending {
+  if (end !== 'passed') return end === 'ended' && !unmapped ? 'jumped' : 'stopped';
+  const isEmpty = answer === null || (answer.isPlaceholder === true && answer.status === 200 && answer.body === null);
+  return isEmpty ? 'unanswered' : 'answered';
+}
+
+function concernsCache(stage: Stage<PipelineInstance>): boolean {
+  return seesRequest(stage) || stage.scope === 'owner';
+}
+
+function hasCache(stage: Stage<PipelineInstance>): boolean {
+  return stage.pipeline?.caches === true && concernsCache(stage);
+}

@@ -13,6 +13,7 @@
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
 
+import { seesRequest, type Stage } from '#proxy/common/contract/units/route-plan.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, ExchangeHandler, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -29,20 +30,18 @@ import { realIp, statedAddress } from '#proxy/router/clients/real-ip.ts';
 import { newRequestId, requestIdOf } from '#proxy/router/clients/request-id.ts';
 import { applyRoute, laterRewrite } from '#proxy/router/apply.ts';
 import { challengeResponse, isAcmeChallenge, isPlainChallenge, isReservedPath } from './acme-challenges.ts';
-import { AttachedPipelines } from './attached-pipelines.ts';
 import { enterListenerEdge, enterRouteEdge } from './envoy-edge.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
 import { emptyResponse, internalError } from './own-response.ts';
 import { QueuedRequest, queueFor, type RequestOutcomes } from './queued-request.ts';
 import { RequestRun } from './request-run.ts';
+import { builtPipelines, currentPlan, type Plan } from './request-stages.ts';
 import { forwardedRequest, prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, httpsUrl, maxForwards } from './request-rules.ts';
 import { maxReroutes, type Rerouting } from './rerouting.ts';
 import { hasOtherClientPolicy, misdirected } from './misdirected.ts';
 
 type Match = RouteMatch<PipelineInstance>;
-/** The owner's pipeline that runs before those of its routes. Null if it has none; undefined if it is not built. */
-type Before = PipelineInstance | null | undefined;
 
 export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler {
   // Reused by all requests of the listener, because looking up a route and reading the result is synchronous.
@@ -121,23 +120,23 @@ function serve(run: RequestRun, reusedMatch: Match): void {
 function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false, head = run.route.head): void {
   const match = findRoute(run, reusedMatch, isChallenge, head);
   if (match === null || match.owner === null) return;
-  const before = pipelineOf(run.listener, match.owner.content.before);
-  const changed = enterRouteEdge(run, before, match);
+  const plan = currentPlan(run.listener, { owner: match.owner.content, path: match.path });
+  const changed = enterRouteEdge(run, plan.stages);
   if (changed !== null) return routeAgain(run, isChallenge, changed);
   if (run.isDecided) return;
-  if (!isChallenge) redirectToHttps(run, match, before);
+  if (!isChallenge) redirectToHttps(run, match, plan);
   if (run.isDecided) return;
-  acquirePipelines(run, match, before);
+  if (!run.stages.hold(plan)) return run.respondEarly({ code: 'RouteUnavailable' }, plan);
+  run.noteOriginalRequest();
+  if (plan.stages.some(mayReroute)) prepareRerouting(run);
+  if (run.method === 'OPTIONS') applyMaxForwards(run, plan);
   if (run.isDecided) return;
-  if (mayReroute(run, match)) prepareRerouting(run);
-  if (run.method === 'OPTIONS') applyMaxForwards(run, match, before);
-  if (run.isDecided) return;
-  const request = changeHead(run, match, before);
-  if (request !== null) run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
+  const request = changeHead(run, match, plan);
+  if (request !== null) run.start(request, plan);
 }
 
-function mayReroute({ stages: { attached } }: RequestRun, { slot }: Match): boolean {
-  return slot?.current?.reroutes === true || attached?.through.some(({ reroutes }) => reroutes) === true;
+function mayReroute(stage: Stage<PipelineInstance>): boolean {
+  return stage.pipeline?.reroutes === true && stage.scope === 'path' && seesRequest(stage);
 }
 
 function prepareRerouting(run: RequestRun, sent = run.route.head): Rerouting {
@@ -174,7 +173,7 @@ function answerWithoutRoute(run: RequestRun, answer: PipelineResponse | null): v
   if (method === 'CONNECT' && !isForwarded(listener, exchange, run.realIp)) return run.refuse('MethodNotImplemented');
   if (target === '*') return run.respondEmpty(204, allowedMethods());
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
-  if (answer !== null) run.respondEarly(answer, []);
+  if (answer !== null) run.respondEarly(answer, null);
 }
 
 /**
@@ -240,8 +239,8 @@ function startListenerFilters(
   run.noteRoute(match);
   const names = owner?.content.listenerFilters?.pipelines ?? null;
   if (names === null) return run.refuse('RouteUnavailable');
-  const through = names.map((each) => listener.slot(each) ?? { name: each, current: null });
-  const changed = enterListenerEdge(run, through);
+  const { stages } = currentPlan(listener, { listenerPipelines: names });
+  const changed = enterListenerEdge(run, stages);
   if (changed !== null) return routeAgain(run, isChallenge, changed);
   if (run.isDecided) return;
   const sent = { ...exchange.head, headers: exchange.head.headers.clone() };
@@ -249,10 +248,9 @@ function startListenerFilters(
   const request = forwardedRequest(exchange, run, listener.port);
   request.target = normalisedTarget ?? request.target;
   rerouting.keepBody(request);
-  const pipelines = new AttachedPipelines({ through, after: null });
   run.startListenerFilters(request, {
     name,
-    pipelines,
+    stages,
     sent,
     restartIfEdited: () => restartIfEdited(run, rerouting),
     route: () => guarded(serveRoute, run, match),
@@ -268,7 +266,7 @@ function restartIfEdited(run: RequestRun, rerouting: Rerouting): boolean {
   const { listener, ctx, filteredRequest: request } = run;
   const filters = run.stages.listenerFilters;
   if (filters === null || ctx === null || request === null) return false;
-  const passed = filters.pipelines.through;
+  const passed = builtPipelines(filters.stages);
   const names = listener.hosts.named(filters.name)?.content.listenerFilters?.pipelines;
   const isCurrent = (pipeline: PipelineInstance, index: number): boolean =>
     pipeline.retirement === null && pipeline.name === names?.[index];
@@ -291,11 +289,11 @@ function refuseForOwner(run: RequestRun, match: Match, refusal: ProxyErrorCode |
   if (run.exchange.head.destination === undefined && isReservedPath(match)) return run.refuse('RouteUnavailable');
   if (refusal === 'IpDenied') return run.refuse(refusal);
   if (refusal === null) return;
-  const before = pipelineOf(run.listener, match.owner?.content.before ?? null);
-  run.respondEarly({ code: refusal, detail: refusal === 'BadRequest' ? aboveRootMessage : '' }, [before]);
+  const ofOwner = currentPlan(run.listener, { owner: match.owner?.content });
+  run.respondEarly({ code: refusal, detail: refusal === 'BadRequest' ? aboveRootMessage : '' }, ofOwner);
 }
 
-function redirectToHttps(run: RequestRun, match: Match, before: Before): void {
+function redirectToHttps(run: RequestRun, match: Match, plan: Plan): void {
   const { listener, exchange } = run;
   const redirect = match.path?.redirect ?? null;
   // A client that used https up to a trusted load balancer must not be redirected in a loop.
@@ -305,29 +303,19 @@ function redirectToHttps(run: RequestRun, match: Match, before: Before): void {
     match.owner?.content.usesForwardedHost === true && listener.port.trustedPeers.has(peer.address);
   const authority = (usesForwardedHost && forwardedHost(head.headers)) || head.authority;
   const headers = HeaderList.of(['Location', httpsUrl(authority, head.target, redirect.port)]);
-  run.respondEarly(emptyResponse(redirect.status, headers), pipelinesOf(before, match));
-}
-
-function acquirePipelines(run: RequestRun, match: Match, before: Before): void {
-  const { owner, path } = match;
-  const main = match.slot?.current ?? null;
-  if (main === null || owner === null) return run.respondEarly({ code: 'RouteUnavailable' }, [before]);
-  if (!run.stages.holdAttached(path)) return run.refuse('RouteUnavailable');
-  const { after, fallthrough } = owner.content;
-  if (run.stages.hold(main, before, pipelineOf(run.listener, after), fallthrough)) run.noteOriginalRequest();
-  else run.respondEarly({ code: 'RouteUnavailable' }, pipelinesOf(before, match));
+  run.respondEarly(emptyResponse(redirect.status, headers), plan);
 }
 
 /** RFC 9110 7.6.2: at 0 the gateway responds itself; otherwise the number is decremented. */
-function applyMaxForwards(run: RequestRun, match: Match, before: Before): void {
+function applyMaxForwards(run: RequestRun, plan: Plan): void {
   const { head } = run.route;
   const left = maxForwards(head.headers);
-  if (left === 0) return run.respondEarly(emptyResponse(204, allowedMethods()), pipelinesOf(before, match));
+  if (left === 0) return run.respondEarly(emptyResponse(204, allowedMethods()), plan);
   if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
 }
 
 /** Adds the forwarding headers and applies the route's changes. Returns null if it has refused the request. */
-function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequest | null {
+function changeHead(run: RequestRun, match: Match, plan: Plan): PipelineRequest | null {
   const { listener, exchange } = run;
   const { target } = run.route.head;
   const { path } = match;
@@ -339,10 +327,10 @@ function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequ
         ? filtered
         : null;
   if (request === null) {
-    run.respondEarly({ code: 'BadRequest', detail: prefixEscapeMessage }, pipelinesOf(before, match));
-  } else if (run.stages.attached !== null && path?.rewritesLast === true) {
+    run.respondEarly({ code: 'BadRequest', detail: prefixEscapeMessage }, plan);
+  } else if (plan.rewritesLast && path !== null) {
     request.target = match.target ?? target;
-    run.stages.attached.rewriteLater(laterRewrite(path, match, request.target));
+    run.stages.rewriteLater(laterRewrite(path, match, request.target));
   }
   return request;
 }
@@ -356,7 +344,7 @@ function routePreflight(
   const { hosts } = listener;
   return preflightRoute(head, ordinary, {
     route: (announced, out) => hosts.route(hosts.choose(head.destination ?? head.authority), announced, address, out),
-    pipeline: (name) => pipelineOf(listener, name) ?? null,
+    stagesOf: (route) => currentPlan(listener, route).stages,
     answersPreflights: (pipeline) => pipeline.answersPreflights,
   });
 }
@@ -366,16 +354,4 @@ function isForwarded({ hosts }: ListenerRuntime, { head }: Exchange, address: st
   const match = new RouteMatch<PipelineInstance>();
   const owner = hosts.choose(head.destination ?? head.authority);
   return owner !== null && owner.route(head, address, match) === null && match.slot?.current?.connects === true;
-}
-
-/** A route's pipelines, up to the first that is not built, because that pipeline may protect the later ones. */
-function pipelinesOf(before: Before, { path, slot }: Match) {
-  const all = [before, ...[...(path?.through ?? []), slot].map((each) => each?.current ?? undefined)];
-  return all.includes(undefined) ? all.slice(0, all.indexOf(undefined)) : all;
-}
-
-/** Null if the owner has none; undefined if it is not built. */
-function pipelineOf(listener: ListenerRuntime, name: string | null): PipelineInstance | null | undefined {
-  if (name === null) return null;
-  return listener.slot(name)?.current ?? undefined;
 }

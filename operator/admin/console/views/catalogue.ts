@@ -3,7 +3,8 @@
 
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { statsId } from '#proxy/common/contract/reports/traffic.ts';
-import { pipelinesOfPath, unitReferences } from '#proxy/common/contract/units/references.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { listenerPipelinesOf, pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { AnyUnit, HostMatch, PathContent, Unit, UnitKind } from '#proxy/common/contract/units/units.ts';
 import { whyNotOurs, type WhyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
@@ -123,7 +124,7 @@ export class ConsoleCatalogue {
     const listener = listeners.map((name) => this.listenerLabel(name)).join(', ');
     const hosts = rule.content.hosts.map(hostText);
     const object = objectOf(rule);
-    const { before = null, after = null } = owners[0] ?? {};
+    const listenerPipelines = listenerPipelinesOf(rule.content, (name) => this.unit(name, 'owner'));
     const common = `${listener} ${object === null ? '' : keyOf(object)}`;
     return rule.content.paths.map((content, index) => {
       const { methods, redirect, pipeline } = content;
@@ -138,7 +139,7 @@ export class ConsoleCatalogue {
         rule,
         index,
         listeners,
-        pipelines: runs ? [before, ...pipelinesOfPath(content), after].filter((name) => name !== null) : [],
+        pipelines: runs ? pipelinesOf({ listenerPipelines, owner: owners[0], path: content }) : [],
         text: `${hosts.join(' ')}${path} ${[...methods, ...conditions].join(' ')} ${backend ?? '503'} ${common}`.toLowerCase(),
       };
     });

@@ -5,6 +5,7 @@ import { parseFilter, type RequestFilter } from '#proxy/common/contract/reports/
 import { shownFailures } from '#proxy/common/contract/reports/seen-requests.ts';
 import { readFailures, readSample } from '#operator/admin/explain/requests.ts';
 import type { Sample, ShownRequest, MissingAnswer } from '#operator/admin/explain/types.ts';
+import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { RequestList, RequestRow } from '../api.ts';
 import { maySee } from './catalogue.ts';
@@ -13,7 +14,6 @@ import { coverageOf } from './listing.ts';
 import type { ViewContext } from './view-context.ts';
 import { filterLabel, refusalLabel } from '#operator/admin/traffic/filter-labels.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import { pipelinesOfPath } from '#proxy/common/contract/units/references.ts';
 import { pipelineLabel } from '#operator/admin/traffic/labels.ts';
 
 export const failuresQuery = z.object({ kind: z.enum(['error', 'refusal']).optional() });
@@ -149,7 +149,5 @@ function pipelinesRun(
   { rule, pathIndex, pipeline }: ShownRequest,
 ): CompiledUnit[] {
   const path = catalogue.unit(rule, 'rule')?.content.paths[pathIndex];
-  return [pipeline, ...(path === undefined ? [] : pipelinesOfPath(path))].flatMap(
-    (name) => catalogue.compiled(name) ?? [],
-  );
+  return [pipeline, ...pipelinesOf({ path })].flatMap((name) => catalogue.compiled(name) ?? []);
 }

@@ -6,6 +6,7 @@ import { publicPathsOn } from '#proxy/common/contract/logins/public-paths.ts';
 import { isStandby } from '#proxy/common/contract/units/names.ts';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import { allNodes, branchNode, type NodeContent } from '#proxy/common/contract/units/flow.ts';
+import type { RoutePlan } from '#proxy/common/contract/units/route-plan.ts';
 import { type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
@@ -28,7 +29,7 @@ type Filter = KnownFilter &
   };
 
 /** `before`: further pipelines follow this one. `passive`: a request continues even if this pipeline refuses it. */
-type Stage = 'before' | 'main' | 'passive';
+export type PipelineRole = 'before' | 'main' | 'passive';
 
 export interface ReachedServer {
   readonly name: string;
@@ -93,8 +94,12 @@ export class Treatment {
     this.append('backend', 'other-backend', { identity: [identity, this.share], title: title + this.share });
   }
 
-  addPipeline(name: string | null | undefined, stage: Stage): void {
-    if (name === null || name === undefined) return;
+  addBodyLimit({ maxBodySize, maxGrpcBodySize }: RoutePlan<unknown>): void {
+    const shown = maxBodySize === maxGrpcBodySize ? String(maxBodySize) : `${maxBodySize} (none for gRPC)`;
+    this.append('clientMaxBodySize', 'other-limits', { identity: [maxBodySize, maxGrpcBodySize], title: shown });
+  }
+
+  addPipeline(name: string, stage: PipelineRole): void {
     this.pipelines.push(name);
     if (this.state.content(name, 'broker') !== null) return this.addBroker(name);
     const content = this.state.content(name, 'pipeline');

@@ -5,6 +5,7 @@
 
 import type { FilterSchema } from '../filter-schema.ts';
 import { type NodeContent, nodeName } from '../units/flow.ts';
+import type { Stage } from '../units/route-plan.ts';
 
 /** Bit flags for what a request without verified claims can meet in a flow. */
 export type Outlook = number;
@@ -83,6 +84,11 @@ export interface RouteStage {
   readonly outlook: Outlook;
   /** `listener`: the route is chosen after this pipeline. `fallthrough`: requests continue even if it refuses them. */
   readonly mode?: 'listener' | 'fallthrough' | undefined;
+}
+
+export function modeOf({ scope, phase, condition }: Stage<unknown>): RouteStage['mode'] {
+  if (scope === 'listener') return 'listener';
+  return phase === 'request' && condition === 'always' ? 'fallthrough' : undefined;
 }
 
 /**

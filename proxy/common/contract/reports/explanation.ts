@@ -139,6 +139,8 @@ export interface Explanation {
   readonly pipeline: ExplainedPipeline | null;
   readonly before: string | null;
   readonly after: string | null;
+  /** The units of all pipelines of the route, in the order in which they run. */
+  readonly pipelines: readonly string[];
   /** The request target after the route's own rewrite. */
   readonly target: string | null;
   /** What servers get after the filters. It leaves out the calls of steps. */
@@ -165,7 +167,6 @@ export function withoutStatus(answer: string): string {
 }
 
 /** The pipelines and upstreams whose live states concern the request. */
-export function unitsOnPath({ before, pipeline, after }: Explanation): string[] {
-  if (pipeline === null) return [];
-  return [before, pipeline.name, after, ...pipeline.upstreams.map(({ name }) => name)].filter((name) => name !== null);
+export function unitsOnPath({ pipeline, pipelines }: Explanation): string[] {
+  return pipeline === null ? [] : [...pipelines, ...pipeline.upstreams.map(({ name }) => name)];
 }

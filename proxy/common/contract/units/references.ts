@@ -1,4 +1,5 @@
-import type { AnyUnit, PathContent } from './units.ts';
+import { pipelinesOf } from './route-plan.ts';
+import type { AnyUnit } from './units.ts';
 import { meshReferences } from './mesh-unit.ts';
 import { withoutPlaceholders } from './unread.ts';
 
@@ -30,7 +31,7 @@ export function unitReferences(unit: AnyUnit): string[] {
       return [...named, ...optional.flatMap((name) => name ?? []), ...certificates];
     }
     case 'rule':
-      return [...new Set(unit.content.paths.flatMap(pipelinesOfPath))];
+      return [...new Set(unit.content.paths.flatMap((path) => pipelinesOf({ path })))];
     case 'pipeline':
       return [
         ...new Set(
@@ -48,12 +49,4 @@ export function unitReferences(unit: AnyUnit): string[] {
     default:
       return unit satisfies never;
   }
-}
-
-/** In the order in which they run. */
-export function pipelinesOfPath({ through = [], pipeline, after = [] }: PathContent): string[] {
-  return through.concat(
-    pipeline ?? [],
-    after.map((each) => each.pipeline),
-  );
 }
