@@ -16,8 +16,12 @@ it.each([
   ['lt .a 0.10000000000000000001', '0.1', '0', 'true'],
   ['lt .a .b', '1e999999998', '1e999999999', 'true'],
   ['has 7 .a', '[7.0]', '0', 'true'],
-  // A number and a text compare as text, the 0 of a body is true, and only steps have stricter functions.
-  ['lt .a .b', '900', '"1000"', 'false'],
+  ['lt .a .b', '900', '"1000"', 'true'],
+  ['gt .a 500', '"10000"', '0', 'true'],
+  ['le .a .b', '"500.0"', '500', 'true'],
+  ['gt .a .b', '500', '"5e2"', 'false'],
+  // Two texts stay texts, the 0 of a body is true, and only steps have stricter functions.
+  ['lt .a .b', '"900"', '"1000"', 'false'],
   ['eq .a "7"', '7', '0', 'true'],
   ['not .a', '0', '0', 'false'],
   ['.a | default true', 'false', '0', 'true'],
@@ -26,15 +30,27 @@ it.each([
   expect(render(`{{ ${action} }}`, `{"a": ${a}, "b": ${b}}`)).toBe(expected);
 });
 
+it.each(['""', '"+10000"', '"1,000"', '"0x10"'])('refuses to order a number against %s', (text) => {
+  expect(() => render('{{ gt .a .b }}', `{"a": ${text}, "b": 500}`)).toThrow('text that is not a number');
+});
+
 it('orders numbers as exact arithmetic does, however they are written', async () => {
   const distances = fc.oneof(fc.bigInt(-2n, 2n), fc.bigInt());
   await fc.assert(
-    fc.property(fc.bigInt(), distances, fc.integer({ min: -400, max: 400 }), (a, distance, power) => {
-      const b = a + distance;
-      const json = `{"a": ${a}.00e${power}, "b": ${b * 1000n}E${power - 3}}`;
-      const source = ['lt', 'le', 'eq', 'ne', 'ge', 'gt'].map((name) => `{{ ${name} .a .b }}`).join();
-      expect(render(source, json)).toBe([a < b, a <= b, a === b, a !== b, a >= b, a > b].join());
-    }),
+    fc.property(
+      fc.bigInt(),
+      distances,
+      fc.integer({ min: -400, max: 400 }),
+      fc.constantFrom('', '"'),
+      (a, distance, power, quote) => {
+        const b = a + distance;
+        const json = `{"a": ${a}.00e${power}, "b": ${quote}${b * 1000n}E${power - 3}${quote}}`;
+        const source = ['lt', 'le', 'eq', 'ne', 'ge', 'gt'].map((name) => `{{ ${name} .a .b }}`).join();
+        // `eq` compares a number and a text as texts.
+        const isEqual = a === b && quote === '';
+        expect(render(source, json)).toBe([a < b, a <= b, isEqual, !isEqual, a >= b, a > b].join());
+      },
+    ),
     { numRuns: 500 },
   );
 });

@@ -116,7 +116,7 @@ function keepingEmptyList(name: string): Func {
   return { ...definition, call: (...values) => definition.call(...values) ?? [] };
 }
 
-/** Other templates order a body's number against text as text, so a client could skip a check by sending `"10000"`. */
+/** A template that relies on a number being ordered against text would order two texts if a client sent `"10000"`. */
 function refusingMixedTypes(name: string): Func {
   const definition = functions[name] as Func;
   const call = (...values: unknown[]): unknown => {

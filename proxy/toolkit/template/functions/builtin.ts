@@ -12,6 +12,7 @@ import {
   compareNumbers,
   compareTexts,
   integerOf,
+  isNumber,
   isTrue,
   kindOf,
   memberOf,
@@ -40,10 +41,10 @@ export const builtinFunctions: Functions = {
     return others.some((other) => isEqual(first, other));
   }),
   ne: func(['any', 'any'], (a, b) => !isEqual(a, b)),
-  lt: func(['any', 'any'], isLess),
-  le: func(['any', 'any'], (a, b) => isLess(a, b) || isEqual(a, b)),
-  gt: func(['any', 'any'], (a, b) => !(isLess(a, b) || isEqual(a, b))),
-  ge: func(['any', 'any'], (a, b) => !isLess(a, b)),
+  lt: func(['any', 'any'], (a, b) => orderOf(a, b) < 0),
+  le: func(['any', 'any'], (a, b) => orderOf(a, b) <= 0),
+  gt: func(['any', 'any'], (a, b) => !(orderOf(a, b) <= 0)),
+  ge: func(['any', 'any'], (a, b) => !(orderOf(a, b) < 0)),
 };
 
 function lengthOfValue(value: unknown): number {
@@ -123,12 +124,21 @@ function isEqual(a: unknown, b: unknown): boolean {
   return a === b;
 }
 
-function isLess(a: unknown, b: unknown): boolean {
-  const order = compareNumbers(a, b);
-  if (order !== null) return order < 0;
+/** Negative if `a` comes first, and NaN if one is NaN. Beside a number, a text must spell a number. */
+function orderOf(a: unknown, b: unknown): number {
+  if (isNumber(a) || isNumber(b)) {
+    const order = compareNumbers(numberIn(a), numberIn(b));
+    if (order !== null) return order;
+    if (typeof a !== 'string' && typeof b !== 'string') throw incomparable(a, b);
+    throw new TypeFault('cannot order a number against text that is not a number');
+  }
   const [first, second] = [stringOf(a), stringOf(b)];
   if (first === null || second === null) throw incomparable(a, b);
-  return compareTexts(first, second) < 0;
+  return compareTexts(first, second);
+}
+
+function numberIn(value: unknown): unknown {
+  return typeof value === 'string' && /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(value) ? new JsonNumber(value) : value;
 }
 
 function printArguments(values: readonly unknown[]): string {
