@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
+import { fc } from '#test/support/property.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
@@ -16,6 +17,62 @@ function bodyOf(request: PipelineRequest | null | undefined): string {
 }
 
 const post = (body: string): Partial<PipelineRequest> => ({ method: 'POST', body: new BufferBody(Buffer.from(body)) });
+
+describe('a value in `url`', () => {
+  const built = (url: string, id: unknown, target = '/') =>
+    build(url.replaceAll('ID', '.req.JSONBody.id'), target, post(JSON.stringify({ id }))).ctx.request;
+
+  const templates = [
+    'url: /users/{{ ID }}/public',
+    'url: "/users/{{ ID }}/public"',
+    "method: POST\nurl: 'http://b.test/users/{{ ID }}/public'",
+    'url: >-\n  /users/{{ ID }}/public',
+    '{"method": "GET", "url": "/users/{{ ID }}/public"}',
+    'url: {{ printf "/users/%v/public" ID }}',
+    '{{ $url := ID | printf "/users/%v/public" }}\nurl: {{ $url | quote }}',
+    'url: /users/{{ with ID }}{{ . }}{{ end }}/public',
+    'url: /users/{{ regexFind "[^/]*" (toString ID) }}/public',
+  ];
+
+  it.each(templates)('cannot end the path of %j', async (template) => {
+    expect(built(template, 'C#?')?.target).toBe('/users/C%23%3F/public');
+    const parts = fc.constantFrom('8', '#', '?', ' ', '\\', 'x23', 'u003F', '"', "'", '\n', '%', '&', ':');
+    const texts = fc.array(parts, { maxLength: 5 }).map((all) => all.join(''));
+    await fc.assert(
+      fc.property(fc.oneof(texts, fc.array(texts, { maxLength: 1 })), (id) => {
+        // If the template fails, the request keeps its target.
+        expect(built(template, id)?.target).toMatch(/^\/$|^\/users\/[^?]*\/public$/);
+      }),
+      { numRuns: 200 },
+    );
+  });
+
+  it.each([
+    ['url: /users/{{ ID }}', '8?admin=1', '/users/8%3Fadmin=1'],
+    ['url: /find?q={{ ID }}&tenant=a', 'b&tenant=c#', '/find?q=b%26tenant=c%23&tenant=a'],
+    ['url: /v2{{ .req.URL.Path }}?a=1', '', '/v2/a%3Fb%23?a=1'],
+    ['url: {{ printf "%s?%s" .req.URL.Path .req.URL.RawQuery }}', '', '/a%3Fb%23?next=/c?d'],
+  ])('is escaped in %j', (template, id, target) => {
+    expect(built(template, id, '/a%3Fb%23?next=/c?d')?.target).toBe(target);
+  });
+
+  it.each([
+    ['url: {{ ID }}', 'https://b.test/page?n=2', '/page?n=2'],
+    ['url: /api{{ ID }}', '/page?n=2', '/api/page?n=2'],
+    ['url: /files/{{ ID }}', 'a/b%20c', '/files/a/b%20c'],
+    ['url: /find?{{ ID }}', 'a=1&b=2', '/find?a=1&b=2'],
+    ['url: /users/{{ urlquery ID }}/public', '8#', '/users/8%23/public'],
+    ['url: http://b.test/{{ .req.RequestURI | trimPrefix "/" }}', '', '/old/7?c=1'],
+    ['url: {{ regexReplaceAll "^/old/(.*)" .req.URL.Path "/new?id=$1" }}', '', '/new?id=7'],
+    ['url: {{ printf "/users/%03d?a=1" (int ID) }}', 7, '/users/007?a=1'],
+  ])('stays as it is in %j', (template, id, target) => {
+    expect(built(template, id, '/old/7?c=1')?.target).toBe(target);
+  });
+
+  it('stays as it is in a `url` of the body', () => {
+    expect(bodyOf(built('url: /a\nbody: |-\n  url: /b/{{ ID }}', 'c#d'))).toBe('url: /b/c#d');
+  });
+});
 
 describe('RequestBuilder', () => {
   it('builds a request from a method, URL, headers and body', () => {

@@ -25,7 +25,7 @@ export const requestBuilder = defineFilter({
   create(spec, scope) {
     const { sourceNamespace = '' } = spec;
     if (sourceNamespace !== '') return { handle: (ctx) => copy(ctx, sourceNamespace, scope) };
-    const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true }, scope);
+    const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true, printsUrl: true }, scope);
     return {
       readsResponse: template.readsResponse,
       states: template.states,

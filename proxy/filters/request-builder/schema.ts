@@ -11,7 +11,7 @@ import {
   builtFields,
   readsClaims,
 } from '#proxy/toolkit/template/http/template-schema.ts';
-import { unescapedUrlValue } from './url-values.ts';
+import { unescapedUrlValue } from '#proxy/toolkit/template/http/url-values.ts';
 
 const output = z.object({
   method: z.string().regex(/^(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)$/i, 'a method such as `POST`'),

@@ -9,12 +9,12 @@
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { Fault, TemplateError, TypeFault } from './errors.ts';
 import { type Eval, Evaluator, type Run } from './evaluate.ts';
-import { missingValuesPrinted, printed } from './formats/format.ts';
+import { missingValuesPrinted, printed, sprint } from './formats/format.ts';
 import { functionProblem, functions } from './functions/index.ts';
 import { type Host, beginRun, host as currentHost, maxDepth, maxText, spend, spendText } from './limits.ts';
 import { parse } from './parse.ts';
 import { resetResponseUse, responseUse } from './response-use.ts';
-import type { Body, Node, Operand, Pipeline, Tree } from './tree.ts';
+import type { Body, Command, Node, Operand, Pipeline, Tree } from './tree.ts';
 import { Int, isTrue, kindOf, sortedEntries, typeOf } from './values.ts';
 import type { Inserted } from './formats/yaml-places.ts';
 
@@ -23,6 +23,9 @@ export interface TemplateOptions {
   readonly leftDelim?: string | undefined;
   readonly rightDelim?: string | undefined;
 }
+
+/** How to escape the text of some commands' results, and of some arguments of functions. */
+export type Escapes = ReadonlyMap<Command | Operand, (text: string) => string>;
 
 export interface Template {
   readonly tree: Tree;
@@ -39,9 +42,13 @@ export interface Output {
 }
 
 /** Throws TemplateError. */
-export function compileTemplate(source: string, { leftDelim, rightDelim }: TemplateOptions = {}): Template {
+export function compileTemplate(
+  source: string,
+  { leftDelim, rightDelim }: TemplateOptions = {},
+  escapesOf?: (tree: Tree) => Escapes,
+): Template {
   const tree = parse(source, { left: leftDelim || '{{', right: rightDelim || '}}', functionProblem });
-  const evaluator = new Evaluator(source, functions);
+  const evaluator = escapesOf ? new EscapingEvaluator(source, escapesOf(tree)) : new Evaluator(source, functions);
   const execute = compileTree(tree, evaluator, (pipeline) => {
     const value = evaluator.pipeline(pipeline);
     return (run) => printed(value(run));
@@ -58,6 +65,35 @@ export function compileTemplate(source: string, { leftDelim, rightDelim }: Templ
       });
     },
   };
+}
+
+class EscapingEvaluator extends Evaluator {
+  private readonly escapes: Escapes;
+
+  constructor(source: string, escapes: Escapes) {
+    super(source, functions);
+    this.escapes = escapes;
+  }
+
+  protected override resultOf(command: Command, evaluate: Eval, next: Command | undefined): Eval {
+    return this.escaped(command, super.resultOf(command, evaluate, next));
+  }
+
+  protected override passedTo(called: string, operand: Operand): Eval {
+    return this.escaped(operand, super.passedTo(called, operand));
+  }
+
+  /** A value that needs no escape keeps its type. */
+  private escaped(part: Command | Operand, evaluate: Eval): Eval {
+    const escape = this.escapes.get(part);
+    if (escape === undefined) return evaluate;
+    return (run) => {
+      const value = evaluate(run);
+      const text = sprint(value ?? null);
+      const escaped = escape(text);
+      return escaped === text ? value : escaped;
+    };
+  }
 }
 
 /** Compiles an action to a function that returns its text. */

@@ -15,6 +15,7 @@ import { MissingValues } from './missing-values.ts';
 import { type Bodies, BodyUse } from './template-bodies.ts';
 import { TemplateData } from './template-data.ts';
 import { ClientFault } from './template-http.ts';
+import { urlEscapes } from './url-values.ts';
 import { Replay } from '../replay.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
@@ -31,9 +32,13 @@ export class FilterTemplate {
   private readonly keepsResponse: boolean;
   private missing: MissingValues | null = null;
 
-  constructor(source: string, options: TemplateOptions & FailureOptions, scope: FilterScope) {
+  constructor(
+    source: string,
+    options: TemplateOptions & FailureOptions & { readonly printsUrl?: true },
+    scope: FilterScope,
+  ) {
     const { leftDelim = '', rightDelim = '' } = options;
-    this.compiled = compileOnce(JSON.stringify([source, leftDelim, rightDelim]));
+    this.compiled = compileOnce(JSON.stringify([source, leftDelim, rightDelim, options.printsUrl === true]));
     this.scope = scope;
     this.keepsResponse = options.keepsResponse;
   }
@@ -112,8 +117,8 @@ interface Compiled {
 
 /** Cached by text and delimiters: each template takes about 6 KB, and thousands of routes may share the same few. */
 const compileOnce = parsedOnce((text): Compiled => {
-  const [source, leftDelim, rightDelim] = JSON.parse(text) as [string, string, string];
-  const template = compileTemplate(source, { leftDelim, rightDelim });
+  const [source, leftDelim, rightDelim, printsUrl] = JSON.parse(text) as [string, string, string, boolean];
+  const template = compileTemplate(source, { leftDelim, rightDelim }, printsUrl ? urlEscapes : undefined);
   return { template, bodies: new BodyUse([template.tree]) };
 });
 

@@ -7,13 +7,13 @@ const messageOf = (template: string): string | null => unescapedUrlValue(compile
 it.each([
   ["url: '/users/{{ .req.JSONBody.id }}/public'", '.req.JSONBody.id'],
   ['url: /users/{{ .req.JSONBody.Host }}', '.req.JSONBody.Host'],
-  ['url: http://a.test/find?q={{ .req.Header.Get "X-Q" | lower }}', '.req.Header.Get'],
+  ['url: http://a.test/find/{{ .req.Header.Get "X-Q" | lower }}', '.req.Header.Get'],
   ['url: /users/{{ base .req.URL.Path }}/public', '.req.URL.Path'],
   ['url: /users/{{ (.req.Cookie "id").Value }}', '.req.Cookie.Value'],
   ['url: /a/{{ .claims.sub | urlquery }}/{{ $.responses.user.JSONBody.team }}', '.responses.user.JSONBody.team'],
   ['{{ $user := .resp.JSONBody }}\nurl: /a/{{ $user.id }}', '.resp.JSONBody.id'],
   ['{{ with .req.JSONBody }}\nurl: /a/{{ .id }}\n{{ end }}', '.req.JSONBody.id'],
-  ['url: /a?{{ range .req.JSONBody.ids }}id={{ . }}&{{ end }}', '.req.JSONBody.ids'],
+  ['url: /a{{ range .req.JSONBody.ids }}/{{ . }}{{ end }}', '.req.JSONBody.ids'],
 ])('warns of %j', (template, field) => {
   expect(messageOf(template)).toContain(`\`${field}\` goes into \`url\` unescaped`);
 });
@@ -21,6 +21,7 @@ it.each([
 it.each([
   'url: /users/{{ .req.JSONBody.id | urlquery }}',
   'url: /users/{{ urlQueryEscape (base .req.URL.Path) }}',
+  'url: /find?q={{ .req.JSONBody.q }}',
   'url: /users/{{ int .req.JSONBody.id }}',
   'url: /users/{{ regexFind "[0-9]+" .req.URL.Path }}',
   '{{ $id := .req.JSONBody.id | urlquery }}\nurl: /users/{{ $id }}',

@@ -1,0 +1,196 @@
+// Finds the values from requests and responses that a template prints into the field `url` of its output. Their `?` and `#`
+// are escaped, so that an ID such as `8#` cannot cut off the rest of the URL. Their slashes stay, because a value may be
+// a path on purpose, and only get a warning.
+
+import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
+import { positionOf } from '../errors.ts';
+import type { Escapes } from '../template.ts';
+import type { Command, Node, Operand, Pipeline, Tree } from '../tree.ts';
+
+const untrustedRoots = new Set(['req', 'requests', 'resp', 'responses', 'params', 'claims', 'data']);
+/** These fields are escaped already, or can only hold characters that are harmless in a URL. */
+const harmlessFields = new Set(
+  'URL RawQuery RawPath EscapedPath RequestURI String Encode SentTarget TraceID Host Method StatusCode ContentLength'.split(
+    ' ',
+  ),
+);
+const decodedPaths = new Set(['Path', 'NormalizedPath']);
+/** These functions take a path apart, so that a single segment becomes a value. */
+const splitters = /^(?:base|osBase|split|splitn|splitList)$/;
+/** These functions escape their argument, or return a number or a digest. */
+const cleaners =
+  /^(?:urlquery|urlQueryEscape|urlJoin|len|int|int64|atoi|float64|add1?|sub|mul|div|mod|m(?:ax|in)|eq|ne|not|empty|b32enc|\w+sum|date\w*)$/;
+const regexFunctions = /^(?:mustR|r)egex/;
+
+/** Also matches the backslash of `\x23`, which YAML would turn into `#` inside double quotes. */
+const endsPath = /[?#]|\\(?=(?:x|u00|U000000)(?:23|3f))/gi;
+const endsParameter = /[&#]|\\(?=(?:x|u00|U000000)(?:23|26))/gi;
+
+/** Null for a harmless value. */
+type Origin = {
+  readonly field: string;
+  /** A `path` is the decoded path of a request. In a `chosen` value, the template's author has decided about slashes. */
+  readonly form: 'value' | 'path' | 'chosen';
+  /** Set if the template has joined values with constant parts of a URL, as in `printf "/users/%s" .id`. */
+  readonly parts?: readonly (Command | Operand)[];
+} | null;
+
+/** Where `.` comes from; `root` is the data of the template. */
+type Dot = Origin | 'root';
+
+interface PrintedValue {
+  readonly origin: NonNullable<Origin>;
+  readonly action: Pipeline;
+  readonly at: number;
+  /** The URL up to the value, with `\0` for each earlier action. */
+  readonly before: string;
+  /** The template continues the path after the value. */
+  readonly isFollowed: boolean;
+}
+
+export function urlEscapes(tree: Tree): Escapes {
+  const escapes = new Map<Command | Operand, (text: string) => string>();
+  const escape = (text: string): string => text.replace(endsPath, encodeURIComponent);
+  for (const { origin, action, before, isFollowed } of new ValueTracker().valuesIn(tree.root, 'root', '')) {
+    const last = action.commands.at(-1);
+    if (origin.parts !== undefined || last === undefined) {
+      for (const part of origin.parts ?? []) escapes.set(part, escape);
+    } else if (before.includes('?')) {
+      const delimiters = before.endsWith('=') ? endsParameter : /#/g;
+      escapes.set(last, (text) => text.replace(delimiters, encodeURIComponent));
+    } else if (isFollowed || before.endsWith('/') || origin.form === 'path') {
+      escapes.set(last, escape);
+    } else if (before !== '') {
+      // A link to the next page, as in `/api{{ .next }}`, brings its own query. So does a value that is the whole URL.
+      escapes.set(last, (text) => (/^[/?]/.test(text) ? text : escape(text)));
+    }
+  }
+  return escapes;
+}
+
+/** Returns a warning about the first value that can add segments to the path, or null if there is none. */
+export function unescapedUrlValue(tree: Tree): string | null {
+  const { source } = tree;
+  for (const { origin, before, at } of new ValueTracker().valuesIn(tree.root, 'root', '')) {
+    if (origin.form !== 'value' || !before.includes('/') || before.includes('?')) continue;
+    const { line, column } = positionOf(source, at);
+    const step = `{ filter: PROXY, namespace: NAME, request: ${requestOf(source, source.split('\n')[line - 1] ?? '')} }`;
+    return `line ${line}, column ${column}: \`${origin.field}\` goes into \`url\` unescaped, so a value with \`/\` adds segments to the path; add \`| urlquery\`, or replace this filter and its Proxy in \`flow\` with the step \`${step}\``;
+  }
+  return null;
+}
+
+/** Follows values from the fields of messages through pipelines and variables to the actions that print them. */
+class ValueTracker {
+  /** The origin of each template variable, by its slot. */
+  private readonly variables: Origin[] = [];
+
+  /** `printed` is the constant text that precedes `nodes`. Returns it with the text of `nodes`. */
+  *valuesIn(nodes: readonly Node[], dot: Dot, start: string, following?: Node): Generator<PrintedValue, string> {
+    let printed = start;
+    for (const [index, node] of nodes.entries()) {
+      if (node.kind === 'text') printed = lastField(printed + node.text);
+      if (node.kind !== 'action' && !('body' in node)) continue;
+      const { pipeline: action, at } = node;
+      const origin = this.ofPipeline(action, dot);
+      const next = nodes[index + 1] ?? following;
+      for (const slot of action.variables) this.variables[slot] = origin;
+      if (node.kind !== 'action') {
+        const body = yield* this.valuesIn(node.body.nodes, node.kind === 'if' ? dot : origin, printed, next);
+        const otherwise = yield* this.valuesIn(node.body.otherwise, dot, printed, next);
+        // A query that only one branch begins may be absent, and then the next value is in the path.
+        printed = urlIn(body)?.includes('?') === true && urlIn(otherwise)?.includes('?') === false ? otherwise : body;
+      } else if (action.variables.length === 0) {
+        const before = urlIn(printed);
+        const isFollowed = next?.kind === 'text' && /^[^\s"'&,}]/.test(next.text);
+        if (origin !== null && before !== undefined) yield { origin, action, at, before, isFollowed };
+        printed += '\0';
+      }
+    }
+    return printed;
+  }
+
+  private ofPipeline({ commands }: Pipeline, dot: Dot): Origin {
+    return commands.reduce<Origin>((piped, { operands }, index) => {
+      const [first] = operands;
+      const name = first?.kind === 'function' ? first.name : '';
+      const inputs = [
+        ...operands.map((one) => [one, this.ofOperand(one, dot)] as const),
+        [commands[index - 1], piped] as const,
+      ].flatMap(([input, origin]) => (input === undefined || origin === null ? [] : [{ input, origin }]));
+      const origin = inputs[0]?.origin;
+      if (origin === undefined || cleaners.test(name)) return null;
+      if (splitters.test(name)) return origin.form === 'path' ? { ...origin, form: 'value' } : origin;
+      const form = regexFunctions.test(name) && origin.form === 'value' ? 'chosen' : origin.form;
+      return printsUrlText(name, operands)
+        ? { ...origin, form, parts: inputs.flatMap((one) => one.origin.parts ?? one.input) }
+        : { ...origin, form };
+    }, null);
+  }
+
+  private ofOperand(operand: Operand, dot: Dot): Origin {
+    if (operand.kind === 'dot') return fieldIn(dot, []);
+    if (operand.kind === 'field') return fieldIn(dot, operand.names);
+    if (operand.kind === 'pipeline') return this.ofPipeline(operand.pipeline, dot);
+    if (operand.kind === 'chain') return fieldIn(this.ofOperand(operand.base, dot), operand.names);
+    if (operand.kind !== 'variable') return null;
+    return fieldIn(operand.slot === 0 ? 'root' : (this.variables[operand.slot] ?? null), operand.names);
+  }
+}
+
+/** Whether the result of a function contains a path or a query that the template has written. */
+function printsUrlText(name: string, operands: readonly Operand[]): boolean {
+  const urlText = /^printf?$/.test(name)
+    ? /[/?]/
+    : /^(?:replace|(?:mustR|r)egexReplaceAll\w*|default|ternary)$/.test(name)
+      ? /\?/
+      : null;
+  // The first argument of a replacement is the text to find.
+  const printed = operands.slice(/replace/i.test(name) ? 2 : 1);
+  return printed.some((one) => one.kind === 'constant' && urlText?.test(String(one.value)) === true);
+}
+
+function fieldIn(base: Dot, names: readonly string[]): Origin {
+  if (base === null || (base === 'root' && !untrustedRoots.has(names[0] ?? ''))) return null;
+  if (base !== 'root' && names.length === 0) return base;
+  const field = [base === 'root' ? '' : base.field, ...names].join('.');
+  if (field.startsWith('.data')) return field.startsWith('.data.PIPELINE') ? null : { field, form: 'chosen' };
+  // The members of a body or a token may have any name.
+  const own = /Body\.|^\.(?:claims|params)\./.test(field) ? '' : (names.at(-1) ?? '');
+  return harmlessFields.has(own) ? null : { field, form: decodedPaths.has(own) ? 'path' : 'value' };
+}
+
+/** The last field at the top level of the YAML, with its indentation. A `url` inside `body` is not such a field. */
+function lastField(yaml: string): string {
+  const [, indent] = /^( *)[^\s#]/m.exec(yaml) ?? [];
+  return indent === undefined ? yaml : (yaml.split(new RegExp(`^(?=${indent}[^\\s#])`, 'm')).at(-1) ?? '');
+}
+
+/** The beginning of the URL, if `field` ends inside the value of `url`. The output may also be one map in braces. */
+function urlIn(field: string): string | undefined {
+  return /^\s*(?:\{(?:[^{}]*,)?\s*)?["']?url["']?:\s*(?:[|>][-+]?\s+)?["']?([^\s"']*)$/.exec(field)?.[1];
+}
+
+/** The `request` of a step that asks for the URL in this line of the template. */
+function requestOf(source: string, line: string): string {
+  const url = line
+    .replace(/^\s*url:\s*(["']?)(.*)\1\s*$/, '$2')
+    .replace(/^https?:\/\/[^/?]*/, '')
+    .replace(/ *\| *(?:urlquery|urlQueryEscape)/g, '');
+  const [path = '', ...pairs] = url.split(/[?&]/);
+  const query = pairs.map((pair) => {
+    const [name = '', value = ''] = pair.split(/=(.*)/);
+    return `${name}: ${quoted(isCredentialName(name) && !value.includes('{{') ? '...' : value)}`;
+  });
+  const [, method] = /^\s*method: *["']?(\w+)/m.exec(source) ?? [];
+  const fields = [
+    ...(method === undefined ? [] : [`method: ${method.toUpperCase()}`]),
+    `path: ${quoted(path || '/')}`,
+    ...(query.length === 0 ? [] : [`query: { ${query.join(', ')} }`]),
+  ];
+  return `{ ${fields.join(', ')} }`;
+}
+
+function quoted(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
+}
