@@ -19,10 +19,17 @@ import {
 } from '#proxy/common/contract/access.ts';
 import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { claimHeadersAccess } from '#proxy/toolkit/credentials/claim-headers-schema.ts';
+import { defaultHeaderTtl } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 
 /** A value is accepted if it is in `values` or matches `regexp`, so adding a `regexp` accepts more. */
 const accepted = (values: AccessRule) => group(weakerIfUnset, { values, regexp: weakerIfSet });
+
+/** Without `ttl`, signatures in headers have a limit, and signed URLs only have their own. */
+const signatureAge: AccessRule = (before, after, parents) =>
+  [defaultHeaderTtl, '0s']
+    .map((byDefault) => upperLimit(before ?? byDefault, after ?? byDefault, parents))
+    .reduce((a, b) => (a === 'weaker' ? a : b));
 
 const issuer = {
   ...each(noDirection, 'secret', 'publicKey', 'jwks', 'service'),
@@ -69,7 +76,7 @@ export const validatorAccess = {
   signature: group(weakerIfUnset, {
     ...each(noDirection, 'accessKeyId', 'accessKeySecret', 'headerHoisting', 'literal'),
     accessKeys: credentials,
-    ttl: upperLimit,
+    ttl: signatureAge,
     excludeBody: weakerIfSet,
     ignoredHeaders: weakerIfAdded,
   }),

@@ -225,6 +225,19 @@ describe('Validator, for signatures,', () => {
     expect(run.ctx.request?.body?.length).toBe(body.length);
   });
 
+  it.each([
+    [undefined, 14, passed],
+    [undefined, 16, refused],
+    [undefined, -16, refused],
+    ['1h', 59, passed],
+    ['0s', 100_000, passed],
+  ])('with the ttl %s, judges a signature in headers after %i minutes', async (ttl, minutes, expected) => {
+    const headers = signed(new Date(Date.now() - minutes * 60_000));
+    const bench = new FilterBench(validator, { signature: { ...spec.signature, ttl } });
+    const run = bench.send('/a%20b?c=d', { method: 'POST', headers, body: new BufferBody(body) });
+    expect(statusOf(await ended(run))).toEqual(expected);
+  });
+
   describe('in a URL', () => {
     const signedUrl = (age = 0, expires = 60): string => {
       const time = new Date(Date.now() - age * 1000).toISOString().replace(/[:-]|\.\d+/g, '');
@@ -250,6 +263,11 @@ describe('Validator, for signatures,', () => {
       expect(get(signedUrl())).toEqual(passed);
       expect(get(signedUrl(50))).toEqual(passed);
       expect(get(signedUrl(61))).toEqual(refused);
+    });
+
+    it('keeps a lifetime of days without `ttl`', () => {
+      const bench = new FilterBench(validator, { signature: { accessKeys: spec.signature.accessKeys } });
+      expect(statusOf(bench.send(signedUrl(86_400, 7 * 86_400)))).toEqual(passed);
     });
 
     it('requires the signature to cover the whole URL', () => {

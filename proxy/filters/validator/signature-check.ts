@@ -13,6 +13,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { signatureOf, signingKey, unsignedBody } from '#proxy/toolkit/credentials/signature/signature.ts';
 import {
+  defaultHeaderTtl,
   plainLiteral,
   type SignerLiteral,
   type signerSchema,
@@ -35,7 +36,9 @@ interface Claimed {
 export class SignatureCheck implements Check {
   private readonly secrets: ReadonlyMap<string, string>;
   private readonly literal: SignerLiteral;
-  private readonly ttl: number;
+  /** In seconds. 0 allows any age. */
+  private readonly headerTtl: number;
+  private readonly urlTtl: number;
   private readonly readsBody: boolean;
   private readonly missing: Refusal;
   private readonly expired: Refusal;
@@ -47,7 +50,8 @@ export class SignatureCheck implements Check {
     const keys = Object.entries(spec.accessKeys ?? {});
     this.secrets = new Map(keys.map(([id, secret]) => [id, scope.value(secret)]));
     this.literal = spec.literal ?? plainLiteral;
-    this.ttl = durationMs(spec.ttl) / 1000;
+    this.headerTtl = durationMs(spec.ttl ?? defaultHeaderTtl) / 1000;
+    this.urlTtl = durationMs(spec.ttl ?? '0s') / 1000;
     this.readsBody = !spec.excludeBody;
     this.scope = scope;
     this.missing = new Refusal(scope, 401, 'the request has no signature');
@@ -57,13 +61,15 @@ export class SignatureCheck implements Check {
   }
 
   check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null> {
-    const claimed = claimedInHeaders(request, this.literal) ?? claimedInQuery(request, this.literal);
+    const inHeaders = claimedInHeaders(request, this.literal);
+    const claimed = inHeaders ?? claimedInQuery(request, this.literal);
     const at = claimed === null ? Number.NaN : secondsOf(claimed.time);
     if (claimed === null || Number.isNaN(at) || !claimed.scope.startsWith(`${claimed.time.slice(0, 8)}/`)) {
       return this.missing;
     }
     const age = Date.now() / 1000 - at;
-    if ((this.ttl > 0 && Math.abs(age) > this.ttl) || age > claimed.expires) return this.expired;
+    const ttl = inHeaders === null ? this.urlTtl : this.headerTtl;
+    if ((ttl > 0 && Math.abs(age) > ttl) || age > claimed.expires) return this.expired;
     const secret = this.secrets.get(claimed.keyId);
     if (secret === undefined) return this.unknown;
     // After a snippet's rewrite within the same Ingress, the request no longer has the path that the client has signed.

@@ -43,6 +43,9 @@ const hoistingSchema = z.strictObject({
   disallowed: list(text('Name.'), 64, 'Headers that must not be moved.').default([]),
 });
 
+/** In headers, a signature has no lifetime of its own. AWS allows the same time. */
+export const defaultHeaderTtl = '15m';
+
 export const signerFields = {
   accessKeyId: text('ID of the access key to sign with.').optional(),
   accessKeySecret: sourced(text('Secret of that access key.').meta({ secret: true })).optional(),
@@ -51,7 +54,9 @@ export const signerFields = {
     1000,
     'Secrets for checking signatures, by access key ID.',
   ).optional(),
-  ttl: durationField('Maximum age of a signature that is checked; 0 allows any age.').default('0s'),
+  ttl: durationField(
+    'Maximum age of a signature that is checked; 0s allows any age. Default: 15m for a signature in headers, and the lifetime of a signed URL.',
+  ).optional(),
   excludeBody: flag('Leaves the body out of the signature, so it is not read.').default(false),
   ignoredHeaders: list(
     headerName('Header name, case-insensitive.'),
