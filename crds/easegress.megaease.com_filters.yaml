@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: filters.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.15.0
+    easegress.megaease.com/bundle-version: 0.16.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -1267,7 +1267,7 @@ spec:
                     ttl:
                       type: string
                       maxLength: 64
-                      description: Maximum age of a signature that is checked; 0 allows any age.
+                      description: 'Maximum age of a signature that is checked; 0s allows any age. Default: 15m for a signature in headers, and the lifetime of a signed URL.'
                     excludeBody:
                       type: boolean
                       description: Leaves the body out of the signature, so it is not read.
@@ -1494,7 +1494,7 @@ spec:
                     ttl:
                       type: string
                       maxLength: 64
-                      description: Maximum age of a signature that is checked; 0 allows any age.
+                      description: 'Maximum age of a signature that is checked; 0s allows any age. Default: 15m for a signature in headers, and the lifetime of a signed URL.'
                     excludeBody:
                       type: boolean
                       description: Leaves the body out of the signature, so it is not read.

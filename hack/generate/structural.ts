@@ -44,7 +44,7 @@ const unlistedFields: Readonly<Record<string, readonly string[]>> = {
     'maxSessionDuration',
   ],
   OpenAPIValidator: ['serverSchemes', 'passPaths', 'multiSegmentParameters', 'strictTimes'],
-  Proxy: ['pools.standby'],
+  Proxy: ['pools.standby', 'followAccelRedirect'],
   RateLimiter: ['mode'],
   Rewriter: ['steps.reroute'],
   Validator: [

@@ -51,6 +51,8 @@ import { webSocketProxySchema } from './web-socket-proxy/schema.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
+export { cacheableByDefault } from '#proxy/toolkit/cache/freshness.ts';
+export { nginxCacheHeaders } from '#proxy/toolkit/cache/nginx-lifetime.ts';
 export { cacheWarnings } from '#proxy/toolkit/cache/schema.ts';
 export {
   asHttp,

@@ -64,7 +64,7 @@ const differences: readonly Rule[] = [
   ],
   [
     'x-accel',
-    '`X-Accel-Redirect` and other `X-Accel-*` headers go to the client; a backend must serve such files itself',
+    '`X-Accel-Redirect` cannot name a location such as `@files`, and other `X-Accel-*` headers go to the client',
   ],
   [
     'request-id',

@@ -4,6 +4,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { nginxLifetime } from '#proxy/toolkit/cache/nginx-lifetime.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
@@ -95,16 +96,12 @@ export class VerdictCache {
   }
 }
 
-/** In milliseconds; NaN if the server states an invalid time. */
+/** In milliseconds. */
 function allowedLifetime(headers: HeaderList): number {
-  const control = headers.getAll('cache-control').join(',');
   if (headers.has('set-cookie') || headers.getAll('vary').some((names) => names.includes('*'))) return 0;
-  if (/no-store|no-cache|private/i.test(control)) return 0;
-  const [, age] = /s-maxage=(\d*)/i.exec(control) ?? /max-age=(\d*)/i.exec(control) ?? [];
-  const seconds = headers.get('x-accel-expires') ?? age;
-  if (seconds !== undefined) return Number(seconds) * 1000;
-  const expires = headers.get('expires');
-  return expires === undefined ? Number.POSITIVE_INFINITY : Date.parse(expires) - Date.now();
+  return (
+    nginxLifetime(headers, ['Cache-Control', 'Expires', 'X-Accel-Expires'], Date.now()) ?? Number.POSITIVE_INFINITY
+  );
 }
 
 function variantOf({ headers }: ResponseHead, request: UpstreamRequest): string {

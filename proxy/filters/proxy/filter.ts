@@ -28,6 +28,7 @@ import {
   upstreamsAt,
 } from '#proxy/toolkit/pools/pool-call.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
+import { AccelRedirectCall } from './accel-redirect.ts';
 import { proxySchema } from './schema.ts';
 
 interface ProxyPool extends CompiledPool {
@@ -53,17 +54,24 @@ export const proxy = defineFilter({
         compression: compression && new Compression(compression, scope),
       }),
     );
-    return new ProxyFilter(new Pools(pools), spec.mirrorPool && createMirror(spec.mirrorPool, scope), scope);
+    const mirror = spec.mirrorPool && createMirror(spec.mirrorPool, scope);
+    return new ProxyFilter(new Pools(pools), { mirror, reroutes: spec.followAccelRedirect === true }, scope);
   },
 });
 
 /** A class, because there is one instance per route, and a closure would be several times as large. */
 class ProxyFilter implements FilterInstance<PoolResult> {
+  readonly reroutes: boolean;
   private readonly pools: Pools<ProxyPool>;
   private readonly mirror: Mirror | undefined;
   private readonly scope: FilterScope;
 
-  constructor(pools: Pools<ProxyPool>, mirror: Mirror | undefined, scope: FilterScope) {
+  constructor(
+    pools: Pools<ProxyPool>,
+    { mirror, reroutes }: { mirror: Mirror | undefined; reroutes: boolean },
+    scope: FilterScope,
+  ) {
+    this.reroutes = reroutes;
     this.pools = pools;
     this.mirror = mirror;
     this.scope = scope;
@@ -98,7 +106,8 @@ class ProxyFilter implements FilterInstance<PoolResult> {
 
   private send(ctx: RequestContext, request: PipelineRequest, pool: ProxyPool): HandleResult<PoolResult> {
     this.mirror?.copy(request, ctx);
-    return new PoolCall(ctx, withOfferedCache(pool, ctx), this.scope).begin(request);
+    const Call = this.reroutes ? AccelRedirectCall : PoolCall;
+    return new Call(ctx, withOfferedCache(pool, ctx), this.scope).begin(request);
   }
 }
 

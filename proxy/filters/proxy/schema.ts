@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { group, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { integer, list } from '#proxy/common/primitives/schema/fields.ts';
+import { flag, integer, list } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { compressionEvents, proxyCompressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
 import { cacheEvents, hasCache } from '#proxy/toolkit/cache/schema.ts';
@@ -34,6 +34,9 @@ const spec = z.strictObject({
     0,
     100,
   ).default(0),
+  followAccelRedirect: flag('Serves the path in the `X-Accel-Redirect` of a response instead of that response.')
+    .meta({ since: 28 })
+    .optional(),
   serverMaxBodySize: integer(
     'Maximum response body size in bytes. 0 or a negative value disables the limit.',
     -1 * bytes,
@@ -81,6 +84,7 @@ export const proxySchema = defineFilterSchema({
     mirrorPool: group(noDirection, poolAccess),
     mtls: tlsAccess,
     maxRedirection: noDirection,
+    followAccelRedirect: noDirection,
   },
   status: 'stable',
   untrusted: 'yes',

@@ -1,5 +1,6 @@
 // Hands a request whose path a filter has rewritten to the route of the new path, as nginx does after a `rewrite`. The
-// request starts again with the client's headers, and passes all protections of that route.
+// request starts again with the client's headers, and passes all protections of that route. After a server's internal
+// redirect, it is a GET without a body, and counts as a request for the new path even within one rule.
 //
 // Within one rule, such as the paths of one Ingress, the request keeps its variables and the URL that the client asked for.
 // For any other rule it is a request for the new path, so that no filter there judges a path that the backend does not get.
@@ -9,6 +10,11 @@
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
+import {
+  type InternalRedirect,
+  internalRedirectSlot,
+  internalRedirectsSlot,
+} from '#proxy/pipeline/internal-redirect.ts';
 import { SideEffects } from '#proxy/pipeline/side-effects.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
@@ -24,8 +30,7 @@ interface RoutedRun {
   leaveRoute(): void;
 }
 
-/** How often one request may be routed again. nginx has the same limit. */
-export const maxReroutes = 10;
+export { maxReroutes } from '#proxy/pipeline/internal-redirect.ts';
 
 /** These headers go with the body, which a filter of the former route may have decompressed, replaced or dropped. */
 const bodyHeaders = ['Content-Encoding', 'Content-Length'];
@@ -37,6 +42,7 @@ export class Rerouting {
   private readonly sideEffects = new SideEffects();
   /** Null unless the request has a body, and its listener has filters. */
   private sentBody: RestorableBody | null = null;
+  private redirects = 0;
   private former: { readonly ctx: Context; readonly request: PipelineRequest; readonly rule: string } | null = null;
 
   /** `route` routes the head of the exchange, and serves the request. */
@@ -93,7 +99,9 @@ export class Rerouting {
     const request = ctx.requests.get(defaultNamespace);
     if (request === undefined) throw new Error('there is no request to route again');
     const { head, rule } = run.route;
-    this.former = { ctx, request, rule };
+    const redirect = ctx.answer?.upstream === undefined ? null : ctx.get(internalRedirectSlot);
+    if (redirect !== null) this.redirect(head, request, redirect);
+    this.former = { ctx, request, rule: redirect === null ? rule : '' };
     ctx.close(null);
     ctx.runDoneHooks();
     run.leaveRoute();
@@ -110,6 +118,16 @@ export class Rerouting {
     // The request was answered before any flow of the new route started.
     this.release();
     ctx.shared.workflow?.end();
+  }
+
+  private redirect(head: RequestHead, request: PipelineRequest, { target, keepHeaders }: InternalRedirect): void {
+    this.redirects++;
+    this.sideEffects.responseHooks.push(keepHeaders);
+    if (head.method !== 'HEAD') head.method = 'GET';
+    request.target = target;
+    request.body = null;
+    for (const name of ['content-encoding', 'content-length']) request.headers.delete(name);
+    for (const name of ['content-type', 'expect', 'trailer', 'transfer-encoding']) this.headers.delete(name);
   }
 
   private release(): void {
@@ -137,7 +155,11 @@ export class Rerouting {
     ctx.loggedTarget = former.loggedTarget;
     ctx.sentTarget = isSameRule ? former.sentTarget : request.target;
     request.deadline = this.former.request.deadline;
-    // The request has only passed the filters of a listener, so no rule has rewritten it.
+    if (this.redirects > 0) {
+      ctx.set(internalRedirectsSlot, this.redirects);
+      variablesOf(ctx, request).set('easegress_redirected', '1');
+    }
+    // The request was redirected or has only passed the filters of a listener, so no rule has rewritten it.
     if (rule === '') return;
     ctx.shared.rewrittenPath = former.shared.rewrittenPath;
     if (isSameRule) ctx.set(variablesSlot, former.get(variablesSlot)?.continuedIn(ctx, request) ?? null);

@@ -14,6 +14,7 @@ import {
   noDirectives,
 } from './fields.ts';
 import { cacheableByDefault, type CacheDirectives, freshnessOf, type Timing } from './freshness.ts';
+import { nginxLifetime } from './nginx-lifetime.ts';
 import type { CachePolicy } from './policy.ts';
 import type { StoredResponse } from './store/records.ts';
 import type { CacheRequest } from './request.ts';
@@ -66,8 +67,10 @@ const fixedFields: ReadonlySet<string> = new Set([
 
 /** `length`: the body length, or -1. */
 export function admit(head: ResponseHead, length: number, circumstances: Circumstances): Admitted | Refusal {
-  const { personal, policy, timing } = circumstances;
+  const { personal, timing } = circumstances;
   const { status, reason, headers } = head;
+  const policy = limitedAsInNginx(headers, circumstances);
+  if (typeof policy === 'string') return policy;
   const control = controlOf(headers, policy);
   const refusal = refusalOf(head, control.directives, policy);
   if (refusal !== null) return refusal;
@@ -77,7 +80,7 @@ export function admit(head: ResponseHead, length: number, circumstances: Circums
   const vary = membersOf(headers, 'vary').map((name) => name.toLowerCase());
   if (vary.some((name) => !/^[\w.-]+$/.test(name))) return 'vary';
   if (headers.has('content-encoding')) vary.push('accept-encoding');
-  const freshness = freshnessOf(head, control, circumstances);
+  const freshness = freshnessOf(head, control, { policy, timing });
   if (freshness === null) return 'no-lifetime';
   const usableUntil = freshness.expiresAt + Math.max(freshness.staleIfError, freshness.staleWhileRevalidate);
   if (usableUntil <= timing.receivedAt && etagOf(headers) === null && !headers.has('last-modified')) return 'expired';
@@ -97,6 +100,14 @@ export function admit(head: ResponseHead, length: number, circumstances: Circums
       checked: kept.checked,
     },
   };
+}
+
+function limitedAsInNginx(headers: HeaderList, { policy, timing }: Circumstances): CachePolicy | Refusal {
+  if (policy.nginxHeaders === undefined) return policy;
+  const stated = nginxLifetime(headers, policy.nginxHeaders, timing.wallClock);
+  const lifetime = stated ?? policy.expiration;
+  if (lifetime <= 0) return stated === null ? 'no-lifetime' : 'no-store';
+  return { ...policy, maxExpiration: Math.min(policy.maxExpiration, lifetime) };
 }
 
 function controlOf(headers: HeaderList, policy: CachePolicy): CacheDirectives {

@@ -27,6 +27,7 @@ export interface CachePolicy {
   readonly isSessionHeader: (name: string) => boolean;
   readonly ignoreClientCacheControl: boolean;
   readonly ignoreServerCacheControl: boolean;
+  readonly nginxHeaders: MemoryCacheSpec['nginxHeaders'];
   readonly shareAuthenticated: boolean;
 }
 
@@ -54,6 +55,7 @@ export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number, upstream
     isSessionHeader: (name) => upstream?.ownsHeader?.(name) === true,
     ignoreClientCacheControl: spec.ignoreClientCacheControl ?? false,
     ignoreServerCacheControl: spec.ignoreServerCacheControl ?? false,
+    nginxHeaders: spec.nginxHeaders,
     shareAuthenticated: spec.shareAuthenticated ?? false,
   };
 }

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, methodList, requiredText, statusCode } from '#proxy/common/primitives/schema/fields.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
+import { nginxCacheHeaders } from './nginx-lifetime.ts';
 
 const namePattern = requiredText('A name, or a prefix followed by `*`.', 256).refine(
   (name) => /^[^*]*\*?$/.test(name),
@@ -47,6 +48,13 @@ export const memoryCacheSchema = z
     ignoreServerCacheControl: flag(
       'Uses `expiration` whatever `Cache-Control`, `CDN-Cache-Control` and `Expires` of the response say, including `private`.',
     ).optional(),
+    nginxHeaders: list(
+      z.enum(nginxCacheHeaders).meta({ description: 'A response header.' }),
+      nginxCacheHeaders.length,
+      'Stores no response, and none for longer, than nginx would if it obeyed these headers.',
+    )
+      .meta({ since: 28 })
+      .optional(),
     shareAuthenticated: flag(
       'Shares responses among the users that a filter has authenticated, even without `public`.',
     ).optional(),

@@ -44,6 +44,7 @@ export const cacheAccess = {
   ...each(weakerIfSet, 'ignoreServerCacheControl', 'shareAuthenticated'),
   ...each(allowedNames, 'ignoreQuery', 'ignoreCookies'),
   keyHeaders: cacheKey,
+  nginxHeaders: noDirection,
 };
 
 export const poolAccess = {

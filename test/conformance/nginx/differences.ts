@@ -16,7 +16,7 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
     'forwarding headers of untrusted clients are not copied to other names',
   ],
   [3, /# request x-forwarded-port: 80 => 8080$/, 'X-Forwarded-Port is the port that the client asked for'],
-  [2, /Reply-X-Accel-.* # (target|response x-accel-\w+):/, 'X-Accel-* headers are passed on, not obeyed'],
+  [1, /Reply-X-Accel-Buffering.* # response x-accel-buffering:/, 'X-Accel-Buffering is passed on'],
   [1, /^replies .* # response refresh:/, 'proxy-redirect-from only changes Location'],
   [1, /^exact \/a\/b # status: 301 => 200$/, 'an Exact path with a trailing slash does not claim the path without it'],
   [2, /^ahead .* # status: 200 => 503$/, 'look-ahead cannot be matched in linear time'],

@@ -127,6 +127,7 @@ beforeAll(async () => {
       { paths: { '~/a/(.*)': 'app' } },
     ),
     nginxIngress('cache', {
+      'proxy-buffering': 'on',
       'configuration-snippet':
         'proxy_cache zone; proxy_cache_valid 200 1h; proxy_cache_key $uri$http_team; add_header T-C $upstream_cache_status;',
     }),

@@ -4,7 +4,7 @@ kind: CustomResourceDefinition
 metadata:
   name: httpservers.easegress.megaease.com
   annotations:
-    easegress.megaease.com/bundle-version: 0.15.0
+    easegress.megaease.com/bundle-version: 0.16.0
 spec:
   group: easegress.megaease.com
   scope: Namespaced
@@ -1231,6 +1231,20 @@ spec:
                                     ignoreServerCacheControl:
                                       type: boolean
                                       description: Uses `expiration` whatever `Cache-Control`, `CDN-Cache-Control` and `Expires` of the response say, including `private`.
+                                    nginxHeaders:
+                                      maxItems: 5
+                                      type: array
+                                      items:
+                                        type: string
+                                        enum:
+                                          - Cache-Control
+                                          - Expires
+                                          - X-Accel-Buffering
+                                          - X-Accel-Expires
+                                          - X-Accel-Redirect
+                                        description: A response header.
+                                      description: Stores no response, and none for longer, than nginx would if it obeyed these headers.
+                                      x-kubernetes-list-type: atomic
                                     shareAuthenticated:
                                       type: boolean
                                       description: Shares responses among the users that a filter has authenticated, even without `public`.

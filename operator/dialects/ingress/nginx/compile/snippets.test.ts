@@ -34,6 +34,7 @@ describe('verdicts on snippets', () => {
     ['set ${access-granted} 1;', /^InvalidAnnotation/],
     ['set $remote_addr $arg_ip;', /^ForeignProtection.*cannot change/],
     ['proxy_cache a; proxy_no_cache $arg_private;', /^AnnotationNotApplied.*`proxy_cache` is left out/],
+    ['proxy_cache a;', /^AnnotationNotApplied.*`proxy_cache` is left out.*proxy-buffering/],
     ['location /a { proxy_pass http://$arg_to; }', /^ForeignProtection.*fixed host/],
     ['location /a { proxy_pass http://app$arg_to; }', /^ForeignProtection.*fixed host/],
     ['location /a { proxy_pass http://app.team.svc.cluster.local.; }', /not a Service of namespace default; name/],

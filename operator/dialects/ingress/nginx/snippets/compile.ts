@@ -136,6 +136,8 @@ function adjustRoute(server: Block, main: Block, route: Route): void {
   readErrorPages(server, main, route);
   const { pool, proxy, beforeProxy } = upstreamOf(main);
   route.pool = main.reader.keys.has('proxy-read-timeout') ? { ...pool, ...route.pool } : { ...route.pool, ...pool };
+  // The snippet decides anew whether X-Accel-Redirect is followed.
+  delete route.proxy.followAccelRedirect;
   const { compression, ...uncompressed } = route.proxy;
   const isOff = main.is('gzip', 'off');
   if (isOff) route.decided.push('compression');

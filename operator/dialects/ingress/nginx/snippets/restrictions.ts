@@ -45,7 +45,11 @@ export function entrySteps(block: Block): Step[] {
   });
   const internal = block.setting('internal');
   if (internal === undefined) return steps;
-  const when = [holds('moved', ''), { ...reroutedFrom('same'), not: true }];
+  const when = [
+    holds('moved', ''),
+    { ...reroutedFrom('same'), not: true },
+    { value: '$easegress_redirected', equals: '' },
+  ];
   return [marked(reader.keys.mark(internal.source), { when, do: [refusal(404, '`internal` in a snippet')] }), ...steps];
 }
 

@@ -1,9 +1,16 @@
 // Directives about the call to a backend and the body of its response: timeouts, cache, compression and substitution.
 
-import { variablesIn, type PoolFields, type FilterFields, type FieldsOf } from '#proxy/filters/schemas.ts';
+import {
+  cacheableByDefault,
+  nginxCacheHeaders,
+  variablesIn,
+  type PoolFields,
+  type FilterFields,
+  type FieldsOf,
+} from '#proxy/filters/schemas.ts';
 import { parseCount, parseSize, parseTime } from '../annotations/values.ts';
 import type { Block } from './block.ts';
-import type { Upstream } from './model.ts';
+import { mainId, type Upstream } from './model.ts';
 
 /** Close to the maximum delay of a timer. */
 const maxTimerMs = 24 * 86_400_000;
@@ -20,10 +27,18 @@ export function upstreamOf(block: Block): Upstream {
   if (block.setting('proxy_request_buffering') !== undefined)
     pool.bufferRequests = block.is('proxy_request_buffering', 'on');
   const beforeProxy = substitution(block);
-  const proxy = compressionOf(block);
+  const compression = compressionOf(block);
+  const follows = block.reader.keys.context.isNginxClass && !ignores(block, 'X-Accel-Redirect');
+  const proxy = follows ? { followAccelRedirect: true } : {};
   // The Proxy would compress the body before the texts are replaced.
-  if (beforeProxy.length > 0) return { pool, proxy: {}, beforeProxy: beforeProxy.map((one) => ({ ...one, ...proxy })) };
-  return { pool, proxy, beforeProxy };
+  if (beforeProxy.length > 0)
+    return { pool, proxy, beforeProxy: beforeProxy.map((one) => ({ ...one, ...compression })) };
+  return { pool, proxy: { ...proxy, ...compression }, beforeProxy };
+}
+
+function ignores(block: Block, header: string): boolean {
+  const ignored = block.nearest('proxy_ignore_headers').flatMap(({ args }) => args);
+  return ignored.some((name) => name.toLowerCase() === header.toLowerCase());
 }
 
 function substitution(block: Block): FilterFields<'BodyReplacer'>[] {
@@ -79,16 +94,21 @@ function cacheOf(block: Block): PoolFields {
     );
     return {};
   }
+  if (!buffersResponses(block)) {
+    reader.skipped(
+      directive,
+      'nginx only caches responses that it buffers; set the annotation `proxy-buffering: "on"`',
+    );
+    return {};
+  }
   reader.differs(directive, 'uses the memory cache, which is stricter about requests with cookies or credentials');
   const stale = block.setting('proxy_cache_use_stale')?.args ?? [];
   const lifetime = lifetimeOf(block);
-  const ignores = block
-    .nearest('proxy_ignore_headers')
-    .some(({ args }) => args.some((name) => /^cache-control$/i.test(name)));
   const memoryCache: PoolFields['memoryCache'] = {
     ...lifetime,
-    ...(ignores && 'expiration' in lifetime ? { ignoreServerCacheControl: true } : {}),
+    ...(ignores(block, 'Cache-Control') && 'expiration' in lifetime ? { ignoreServerCacheControl: true } : {}),
     maxExpiration: '8760h',
+    nginxHeaders: nginxCacheHeaders.filter((name) => !ignores(block, name)),
     ignoreClientCacheControl: exceptions.every((one) => one === '$http_upgrade'),
     keyHeaders: [
       ...new Set(key.map((name) => (name.startsWith('http_') ? name.slice(5).replaceAll('_', '-') : 'cookie'))),
@@ -99,22 +119,37 @@ function cacheOf(block: Block): PoolFields {
   return { memoryCache };
 }
 
-/** The cache has a single lifetime, taken from the first directive. */
+/** nginx buffers by default, but ingress-nginx turns that off in the locations of paths. */
+function buffersResponses(block: Block): boolean {
+  const [value] = block.own('proxy_buffering').at(-1)?.args ?? [];
+  if (value !== undefined) return value.toLowerCase() === 'on';
+  if (block.id === mainId) return block.reader.keys.flag('proxy-buffering') === true;
+  return block.parent === null || buffersResponses(block.parent);
+}
+
+/** The cache has a single lifetime, taken from the first directive. In nginx, the first directive for a status wins. */
 function lifetimeOf(block: Block): NonNullable<PoolFields['memoryCache']> {
-  const codes: string[] = [];
+  const isCached = new Map<string, boolean>();
   let lifetime: number | undefined;
   for (const directive of block.nearest('proxy_cache_valid')) {
     const { args } = directive;
     const ms = block.reader.value({ ...directive, args: args.slice(-1) }, parseTime, 'a time such as `10m`') ?? 0;
-    if (ms === 0) continue;
-    lifetime ??= ms;
-    if (ms >= lifetime) codes.push(...(args.length > 1 ? args.slice(0, -1) : ['200', '301', '302']));
-    if (ms !== lifetime)
+    if (ms > 0) lifetime ??= ms;
+    for (const code of args.length > 1 ? args.slice(0, -1) : ['200', '301', '302']) {
+      if (!isCached.has(code) && !isCached.has('any')) isCached.set(code, ms >= (lifetime ?? Infinity));
+    }
+    if (ms > 0 && lifetime !== undefined && ms !== lifetime)
       block.reader.differs(
         directive,
         ms < lifetime ? 'caches nothing, because it is shorter than the first' : 'uses the time of the first',
       );
   }
   if (lifetime === undefined) return {};
-  return { expiration: `${lifetime}ms`, ...(codes.includes('any') ? {} : { codes: codes.map(Number) }) };
+  const expiration = `${lifetime}ms`;
+  if (isCached.has('any') && [...isCached.values()].every(Boolean)) return { expiration };
+  const others = isCached.get('any') === true ? Array.from(cacheableByDefault, String) : [];
+  const codes = new Set(
+    [...isCached.keys(), ...others].filter((code) => code !== 'any' && isCached.get(code) !== false),
+  );
+  return { expiration, codes: Array.from(codes, Number) };
 }

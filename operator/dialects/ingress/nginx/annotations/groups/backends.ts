@@ -59,6 +59,7 @@ function readProtocol(keys: Keys, route: Route): void {
     (keys.context.isNginxClass ? 'HTTP' : null);
   if (name === 'FCGI') keys.setVerdict(key, 'unsupported', noFastCgi);
   else if (name !== null) Object.assign(route.pool, protocols[name]);
+  if (keys.context.isNginxClass) route.proxy.followAccelRedirect = true;
   if (name === 'AUTO_HTTP') keys.setVerdict(key, 'differs', 'the backend always gets TLS; set `HTTP` if it has none');
   if (keys.choice('proxy-http-version', ['1.0', '1.1']) === '1.0')
     keys.setVerdict('proxy-http-version', 'differs', 'the backend gets HTTP/1.1');

@@ -15,7 +15,9 @@ export const bodies: Feature = {
     'proxy-buffer-size': meaningless('response headers may always have 250 KiB'),
     'client-body-buffer-size': meaningless('a buffered request body stays in memory up to 64 KiB'),
     'proxy-request-buffering': works('', { global: true }),
-    'proxy-buffering': meaningless('response bodies are streamed either way; only `limit-rate` needs the value `on`'),
+    'proxy-buffering': meaningless(
+      'response bodies are streamed either way; only `limit-rate` and `proxy_cache` need the value `on`',
+    ),
     'proxy-buffers-number': streamed,
     'proxy-busy-buffers-size': streamed,
     'proxy-max-temp-file-size': streamed,

@@ -63,6 +63,6 @@ options:
     format: a status from 400 to 599
     example: '429'
   proxy-buffering:
-    meaning: Lets `limit-rate` apply without the annotation `proxy-buffering`. Responses are streamed either way.
+    meaning: Lets `limit-rate` and `proxy_cache` apply without the annotation `proxy-buffering`. Responses are streamed either way.
     format: '`on` or `off`'
     example: 'on'
