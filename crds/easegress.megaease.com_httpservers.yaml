@@ -550,7 +550,7 @@ spec:
                         description: An IP address or network.
                       description: Addresses to block.
                       x-kubernetes-list-type: atomic
-                  description: Allowed client addresses. Others get 403; on a rule or path, only if no later one accepts the request.
+                  description: Allowed client addresses. Others get 403, unless an equal or narrower path accepts them.
                   x-kubernetes-preserve-unknown-fields: true
                 rules:
                   maxItems: 1000
@@ -582,7 +582,7 @@ spec:
                               description: An IP address or network.
                             description: Addresses to block.
                             x-kubernetes-list-type: atomic
-                        description: Allowed client addresses. Others get 403; on a rule or path, only if no later one accepts the request.
+                        description: Allowed client addresses. Others get 403, unless an equal or narrower path accepts them.
                         x-kubernetes-preserve-unknown-fields: true
                       host:
                         type: string
@@ -640,7 +640,7 @@ spec:
                                     description: An IP address or network.
                                   description: Addresses to block.
                                   x-kubernetes-list-type: atomic
-                              description: Allowed client addresses. Others get 403; on a rule or path, only if no later one accepts the request.
+                              description: Allowed client addresses. Others get 403, unless an equal or narrower path accepts them.
                               x-kubernetes-preserve-unknown-fields: true
                             path:
                               type: string

@@ -304,7 +304,6 @@ describe('the order of paths', () => {
   const ipFilter = { allowIPs: ['192.0.2.0/24'] };
   const ops = { pathPrefix: '/ops', ipFilter };
   const all = { pathPrefix: '/' };
-  const bypassed = ['AddressListBypassed rules[0].paths[0].ipFilter'];
   const pipelines = [object('Pipeline', 'a', flowOf('proxy')), object('Pipeline', 'b', flowOf('elsewhere'))];
   const rule = (paths: Spec[], more: Spec = {}): Spec => ({
     paths: paths.map((path) => ({ backend: 'a', ...path })),
@@ -312,32 +311,8 @@ describe('the order of paths', () => {
   });
 
   it.each<[string, Spec[], string[]]>([
-    ['a list before a wider path', [rule([ops, all])], bypassed],
-    ['a list before a rule for any host', [rule([ops], { host: 'a.test' }), rule([{}])], bypassed],
-    [
-      'a list before a path that only blocks a few',
-      [rule([ops, { ipFilter: { blockIPs: ['203.0.113.1'] } }])],
-      bypassed,
-    ],
-    [
-      'the list of a rule before a wildcard',
-      [rule([{ path: '/a' }, all], { host: 'ops.a.test', ipFilter }), rule([all], { host: '*.a.test' })],
-      ['AddressListBypassed rules[0].ipFilter'],
-    ],
-    [
-      'the list of a rule before another rule for its host',
-      [
-        rule([{ path: '/a' }, all], { host: 'a.test', ipFilter }),
-        rule([{ backend: undefined, backendPool: proxy.pools[0] }], { host: 'a.test' }),
-      ],
-      ['AddressListBypassed rules[0].ipFilter'],
-    ],
-    ['a list before another backend', [rule([ops, { ...all, backend: 'b' }])], []],
-    ['a list whose refused clients are caught', [rule([ops, { pathPrefix: '/ops', backend: 'b' }, all])], []],
-    ['a list with an exception', [rule([ops, { pathPrefix: '/ops/health' }, { ...all, methods: ['GET'] }])], []],
-    ['a list that selects a header', [rule([{ ...ops, setHeaders: { Internal: 'yes' } }, all])], []],
-    ['the same list twice', [rule([ops, { ...all, ipFilter }])], []],
-    ['a list before another host', [rule([ops], { host: 'a.test' }), rule([all], { host: 'b.test' })], []],
+    ['a list before a wider path', [rule([ops, all])], []],
+    ['a list before an equal path', [rule([ops, { pathPrefix: '/ops', backend: 'b' }, all])], []],
     ['a path after a wider one', [rule([all, ops])], ['RouteNeverMatches rules[0].paths[1]']],
     ['a path after an expression', [rule([{ pathRegexp: '^/o.*' }, ops])], ['RouteNeverMatches rules[0].paths[1]']],
     [
@@ -350,29 +325,6 @@ describe('the order of paths', () => {
     expect(warnings(server(rules), ...pipelines)).toEqual(expected);
   });
 
-  it.each<[string, string, string[]]>([
-    ['proxy', 'proxy', bypassed],
-    ['service', 'service', bypassed],
-    ['key proxy', 'shared header proxy', bypassed],
-    ['proxy', 'key proxy', []],
-    ['proxy', 'move proxy', []],
-    ['header proxy', 'proxy', []],
-    ['service', 'proxy', []],
-    ['mock', 'mock', []],
-  ])('is checked with an address list for the filters %j before another pipeline with %j', (listed, open, expected) => {
-    const service = objectsFromYaml(
-      '{ apiVersion: v1, kind: Service, metadata: { name: s }, spec: { ports: [{ port: 80 }] } }',
-    );
-    const both = [object('Pipeline', 'a', flowOf(listed)), object('Pipeline', 'b', flowOf(open))];
-    const found = warnings(
-      server([rule([ops, { ...all, backend: 'b' }])]),
-      ...both,
-      ...service,
-      object('Filter', 'key', key),
-    );
-    expect(found.filter((each) => each.startsWith('AddressList'))).toEqual(expected);
-  });
-
   it('is checked again after an edit of another rule', () => {
     const compiler = createCompiler();
     const codes = (first: Spec): string[] => {
@@ -383,11 +335,9 @@ describe('the order of paths', () => {
     expect([{ path: '/a' }, all, { path: '/b' }].map(codes)).toEqual([[], ['RouteNeverMatches'], []]);
   });
 
-  it('does not hide a path in a RadixTree rule, but lets requests bypass its address list', () => {
+  it('does not hide a path in a RadixTree rule', () => {
     const rules = [rule([{ path: '/*' }, { path: '/ops/*', ipFilter }])];
-    expect(warnings(server(rules, { routerKind: 'RadixTree' }), ...pipelines)).toEqual([
-      'AddressListBypassed rules[0].paths[1].ipFilter',
-    ]);
+    expect(warnings(server(rules, { routerKind: 'RadixTree' }), ...pipelines)).toEqual([]);
   });
 });
 

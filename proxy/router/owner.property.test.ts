@@ -9,7 +9,10 @@ import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { compiled, hosts, owner, ownerContent, path, request, rule } from '#test/support/fixtures/routes.ts';
 import { compileOwner } from './owner.ts';
+import { parsePattern } from './pattern.ts';
+import { isBarredBy, type Matched } from './refused-paths.ts';
 import { RouteMatch } from './route-match.ts';
+import { compileRule } from './rule.ts';
 
 interface Answer {
   code: ProxyErrorCode | null;
@@ -25,24 +28,43 @@ function obvious(content: OwnerContent, rules: readonly RuleContent[], head: Req
   let [denied, failed, refused] = [false, false, false];
   const host = head.authority.toLowerCase().replace(/:\d+$/, '').replace(/\.$/, '');
   const text = decodeURIComponent(head.target.split('?')[0] as string);
+  const refusals: Matched<string>[] = [];
+  const takers: (Matched<string> & Answer)[] = [];
   for (const [r, each] of rules.entries()) {
     if (each.hosts.length > 0 && !each.hosts.some((pattern) => hostMatches(pattern, host))) continue;
-    if (!admits(each.ipFilter, ip)) {
-      denied = true;
-      continue;
-    }
+    const isAdmitted = admits(each.ipFilter, ip);
+    denied ||= !isAdmitted;
     for (const { p, captures } of candidates(content, each, text)) {
       const entry = each.paths[p] as PathContent;
+      const matched = matchedAt(content, each, r, p);
       if (entry.methods.length > 0 && !entry.methods.includes(head.method)) refused = true;
       else if (!holds(entry.headers, entry.matchAllHeader, (key) => head.headers.get(key.toLowerCase()))) failed = true;
       else if (!holds(entry.queries, entry.matchAllQuery, (key) => queryOf(head.target, key))) failed = true;
-      else if (!admits(entry.ipFilter, ip)) denied = true;
-      else return { code: entry.pipeline === null ? 'RouteUnavailable' : null, place: `${r}/${p}`, captures };
+      else if (!isAdmitted || !admits(entry.ipFilter, ip)) refusals.push(matched);
+      else
+        takers.push({
+          ...matched,
+          code: entry.pipeline === null ? 'RouteUnavailable' : null,
+          place: `${r}/${p}`,
+          captures,
+        });
     }
   }
-  if (denied) return none('IpDenied');
+  // refused-paths.test.ts says which paths are wider. This checks that the index finds all pairs.
+  const taker = takers.find((one) => !refusals.some((refusing) => isBarredBy(refusing, one, { host, text })));
+  if (taker !== undefined) return { code: taker.code, place: taker.place, captures: taker.captures };
+  if (denied || refusals.length > 0) return none('IpDenied');
   if (failed) return none('ConditionFailed');
   return none(refused ? 'MethodNotAllowed' : 'NoRoute');
+}
+
+/** The patterns of a rule follow its static paths, those with a longer static beginning first. */
+function matchedAt({ semantics }: OwnerContent, content: RuleContent, r: number, p: number): Matched<string> {
+  const built = compileRule<string>('r', content, () => ({ name: '', current: null }), semantics);
+  const entry = built.paths[p] as Matched<string>['path'];
+  const pattern = semantics === 'radix' ? parsePattern(entry.exact) : null;
+  const place = pattern?.isStatic === false ? 999 - entry.exact.search(/[{*]/) : p;
+  return { order: r * 1000 + place, rule: built, path: entry, pattern };
 }
 
 /** Paths of the rule whose text matches, in the order in which they are tried. */

@@ -1,5 +1,5 @@
 // The rules of one owner, indexed for lookup. The result is the same as in Easegress's linear search: the first path of
-// the first rule that meets all conditions wins.
+// the first rule that meets all conditions wins. Unlike there, a refusal by an address list bars wider paths.
 //
 //   server ipFilter ─▶ groups of rules whose hosts match ─▶ candidates by path text ─▶ the first in order that passes
 //       403                                                                          └▶ none: 403, 400, 405 or 404

@@ -4,23 +4,19 @@
 
 import type { Segment } from './pattern.ts';
 
-interface Entry {
-  readonly path: unknown;
-}
-
 /** Checks the remaining conditions of a path whose pattern matched. */
-export interface Acceptor<E extends Entry> {
-  accepts(path: E['path']): boolean;
+export interface Acceptor<E> {
+  accepts(entry: E): boolean;
 }
 
-interface Capture<E extends Entry> {
+interface Capture<E> {
   readonly source: string;
   readonly tail: string;
   readonly segment: Extract<Segment, { kind: 'param' }>;
   readonly node: PatternNode<E>;
 }
 
-class PatternNode<E extends Entry> {
+class PatternNode<E> {
   label = '';
   statics: Map<number, PatternNode<E>> | null = null;
   regexps: Capture<E>[] = [];
@@ -30,7 +26,7 @@ class PatternNode<E extends Entry> {
   wildcards: E[] | null = null;
 }
 
-export class PatternTree<E extends Entry> {
+export class PatternTree<E> {
   private readonly root = new PatternNode<E>();
   /** Values captured on the way to the current node. */
   private readonly stack: string[] = [];
@@ -104,14 +100,14 @@ export class PatternTree<E extends Entry> {
   }
 }
 
-function firstAccepted<E extends Entry>(entries: readonly E[], acceptor: Acceptor<E>): E | null {
+function firstAccepted<E>(entries: readonly E[], acceptor: Acceptor<E>): E | null {
   for (const entry of entries) {
-    if (acceptor.accepts(entry.path)) return entry;
+    if (acceptor.accepts(entry)) return entry;
   }
   return null;
 }
 
-function addStatic<E extends Entry>(from: PatternNode<E>, text: string): PatternNode<E> {
+function addStatic<E>(from: PatternNode<E>, text: string): PatternNode<E> {
   let node = from;
   let at = 0;
   while (at < text.length) {
@@ -141,10 +137,7 @@ function addStatic<E extends Entry>(from: PatternNode<E>, text: string): Pattern
   return node;
 }
 
-function addCapture<E extends Entry>(
-  node: PatternNode<E>,
-  segment: Extract<Segment, { kind: 'param' }>,
-): PatternNode<E> {
+function addCapture<E>(node: PatternNode<E>, segment: Extract<Segment, { kind: 'param' }>): PatternNode<E> {
   const list = segment.source === '' ? node.params : node.regexps;
   const known = list.find(({ source, tail }) => source === segment.source && tail === segment.tail);
   if (known !== undefined) return known.node;

@@ -46,6 +46,8 @@ export class RuleGroup<T> {
   private expressions: TrieNode<Candidate<T>> | null = null;
   /** Rules that filter addresses, by index. */
   private filtering: Map<number, CompiledRule<T>> | null = null;
+  /** The number of rules in which the rule or a path filters addresses. */
+  private listedRules = 0;
   /** Regular expressions under longest-match routing, best first. Several can have the same order number. */
   private ranked: Candidate<T>[] | null = null;
   private count = 0;
@@ -65,6 +67,7 @@ export class RuleGroup<T> {
 
   add(index: number, rule: CompiledRule<T>): void {
     this.count++;
+    if (hasLists(rule)) this.listedRules++;
     if (rule.ipFilter !== null) (this.filtering ??= new Map()).set(index, rule);
     if (this.semantics === 'radix') this.addPatterns(index, rule);
     else if (this.semantics === 'longest') for (const path of rule.paths) this.addElements(rule, path);
@@ -73,6 +76,7 @@ export class RuleGroup<T> {
 
   remove(index: number, rule: CompiledRule<T>): void {
     this.count--;
+    if (hasLists(rule)) this.listedRules--;
     this.filtering?.delete(index);
     if (this.semantics === 'longest') {
       this.ranked &&= this.ranked.filter((candidate) => candidate.rule !== rule);
@@ -99,15 +103,24 @@ export class RuleGroup<T> {
     }
   }
 
+  /** Tells `search` of the paths that refuse the client. Call it for all groups before search(). */
+  findRefusals(search: Search<T>): void {
+    if (this.listedRules > 0) this.visit(search, tryRefusal);
+  }
+
   /** Updates `search` if this group has a better match. */
   search(search: Search<T>): void {
+    this.visit(search, tryCandidate);
+    if (this.ranked !== null) for (const candidate of this.ranked) if (tryCandidate(candidate, search)) return;
+  }
+
+  private visit(search: Search<T>, visitor: Visitor<T>): void {
     if (this.exact !== null) {
       const exact = this.exact.get(search.text);
-      if (exact !== undefined) scan(exact, search);
+      if (exact !== undefined) scan(exact, search, visitor);
     }
-    if (this.prefixes !== null) scanTrie(this.prefixes, search);
-    if (this.expressions !== null) scanTrie(this.expressions, search);
-    if (this.ranked !== null) for (const candidate of this.ranked) if (tryCandidate(candidate, search)) return;
+    if (this.prefixes !== null) scanTrie(this.prefixes, search, visitor);
+    if (this.expressions !== null) scanTrie(this.expressions, search, visitor);
   }
 
   /** Called if nothing matched. A rule that denies the address counts even if none of its paths match. */
@@ -169,43 +182,61 @@ export class RuleGroup<T> {
   }
 }
 
+/** Returns true to end the scan of a list. */
+type Visitor<T> = (candidate: Candidate<T>, search: Search<T>) => boolean;
+
 /** Scans every key that the path begins with. */
-function scanTrie<T>(root: TrieNode<Candidate<T>>, search: Search<T>): void {
+function scanTrie<T>(root: TrieNode<Candidate<T>>, search: Search<T>, visitor: Visitor<T>): void {
   const { text } = search;
   let at = 0;
   for (let node: TrieNode<Candidate<T>> | null = root; node !== null; node = node.next(text, at)) {
     at += node.label.length;
-    if (node.entries !== null) scan(node.entries, search);
+    if (node.entries !== null) scan(node.entries, search, visitor);
   }
 }
 
-/** Takes the first candidate that passes, if it is earlier than the best one. */
-function scan<T>(candidates: Listed<Candidate<T>>, search: Search<T>): void {
+function scan<T>(candidates: Listed<Candidate<T>>, search: Search<T>, visitor: Visitor<T>): void {
   if (!(candidates instanceof OrderedList)) {
-    tryCandidate(candidates, search);
+    visitor(candidates, search);
     return;
   }
   for (const candidate of candidates.values) {
-    if (tryCandidate(candidate, search)) return;
+    if (visitor(candidate, search)) return;
   }
 }
 
-/** Returns true if no later candidate can be better. */
+/** Takes the candidate if it passes and is earlier than the best one. Returns true if no later candidate can be better. */
 function tryCandidate<T>(candidate: Candidate<T>, search: Search<T>): boolean {
-  if (candidate.order >= search.best) return true;
-  const { path, rule, tree } = candidate;
+  const { order, path, rule, tree } = candidate;
+  if (order >= search.best) return true;
   if (path === null) {
     if (tree === null || !search.admits(rule)) return false;
-    const found = tree.find(search.text, candidate.treeAt, search);
+    const found = tree.find(search.text, candidate.treeAt, search.inTree(order, rule, false));
     if (found === null) return false;
-    search.take(candidate.order, rule, found.path, found);
+    search.take(order, rule, found.path, found);
     search.values = tree.captured();
     return true;
   }
   if (candidate.byRegexp && path.regexp?.test(search.text) !== true) return false;
   if (!candidate.free && (!search.admits(rule) || !search.accepts(path))) return false;
-  search.take(candidate.order, rule, path, candidate.pattern);
+  if (search.isBarred(order, rule, path, candidate.pattern)) return false;
+  search.take(order, rule, path, candidate.pattern);
   return true;
+}
+
+function tryRefusal<T>(
+  { free, order, rule, path, pattern, byRegexp, tree, treeAt }: Candidate<T>,
+  search: Search<T>,
+): false {
+  if (free) return false;
+  if (path === null) tree?.find(search.text, treeAt, search.inTree(order, rule, true));
+  else if (search.refuses(rule, path) && (!byRegexp || path.regexp?.test(search.text) === true))
+    search.noteRefusal({ order, rule, path, pattern: pattern?.pattern ?? null });
+  return false;
+}
+
+function hasLists<T>({ ipFilter, paths }: CompiledRule<T>): boolean {
+  return ipFilter !== null || paths.some((path) => path.ipFilter !== null);
 }
 
 /** Expressions of equal length are tried in reverse alphabetical order, as in ingress-nginx. */

@@ -24,13 +24,16 @@ export class RuleGroups<T> {
 
   search(host: string, search: Search<T>): void {
     const { sole, byHost } = this;
+    search.host = host;
     if (sole !== null) {
       if (!sole.takesAny && sole.soleHost !== host) return;
+      sole.findRefusals(search);
       sole.search(search);
       if (search.path === null) sole.noteDenials(search);
     } else if (byHost !== null) {
       const groups = found as RuleGroup<T>[];
       const count = byHost.collect(host, groups);
+      for (let i = 0; i < count; i++) (groups[i] as RuleGroup<T>).findRefusals(search);
       for (let i = 0; i < count; i++) (groups[i] as RuleGroup<T>).search(search);
       if (search.path !== null) return;
       for (let i = 0; i < count; i++) (groups[i] as RuleGroup<T>).noteDenials(search);

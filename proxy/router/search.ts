@@ -1,5 +1,8 @@
 // The state of one lookup: the best candidate so far and the conditions that failed. The latter determine the status if
 // nothing matches, in the order 403, 400, 405, 404.
+//
+// If paths have address lists, a first pass collects those that match the request and refuse its client. They bar wider
+// paths in the second pass.
 
 import { anonymousCaller } from '#proxy/common/contract/mesh-identity.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
@@ -7,6 +10,8 @@ import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { headersHold, queriesHold } from './conditions.ts';
 import { Captures } from './captures.ts';
+import type { Acceptor } from './pattern-tree.ts';
+import { isBarredBy, type Matched } from './refused-paths.ts';
 import type { RouteMatch } from './route-match.ts';
 import { type CompiledPath, type CompiledRule, type PatternPath, takesShare } from './rule.ts';
 
@@ -22,6 +27,9 @@ export class Search<T> {
   /** What the pattern captured. */
   values: readonly string[] = [];
   text = '';
+  host = '';
+  /** The paths that match the request, and whose address list, or that of their rule, refuses the client. */
+  readonly refusals: Matched<T>[] = [];
   private head: RequestHead = noRequest;
   private realIp = '';
   /** Headers and queries are part of what a path matches, so a request that lacks them gets 404. */
@@ -31,6 +39,23 @@ export class Search<T> {
   private methodRefused = false;
   private checkedRule: CompiledRule<T> | null = null;
   private checkedRuleAllows = false;
+  /** The tree that is being searched. The two acceptors read these fields, so that a lookup creates no closure. */
+  private treeOrder = 0;
+  private treeRule: CompiledRule<T> | null = null;
+  private readonly acceptor: Acceptor<PatternPath<T>> = {
+    accepts: (entry) =>
+      this.accepts(entry.path) &&
+      this.treeRule !== null &&
+      !this.isBarred(this.treeOrder, this.treeRule, entry.path, entry),
+  };
+  /** Accepts nothing, so that it sees every pattern that matches. */
+  private readonly collector: Acceptor<PatternPath<T>> = {
+    accepts: ({ path, pattern }) => {
+      const { treeOrder: order, treeRule: rule } = this;
+      if (rule !== null && this.refuses(rule, path)) this.noteRefusal({ order, rule, path, pattern });
+      return false;
+    },
+  };
 
   begin(head: RequestHead, realIp: string, text: string, conditionsSelect: boolean): void {
     this.conditionsSelect = conditionsSelect;
@@ -41,6 +66,7 @@ export class Search<T> {
     this.head = head;
     this.realIp = realIp;
     this.text = text;
+    if (this.refusals.length > 0) this.refusals.length = 0;
     this.ipDenied = false;
     this.conditionFailed = false;
     this.methodRefused = false;
@@ -52,6 +78,31 @@ export class Search<T> {
     this.rule = rule;
     this.path = path;
     this.pattern = pattern;
+  }
+
+  /** For the search of one tree of patterns. `findsRefusals`: the search belongs to the first pass. */
+  inTree(order: number, rule: CompiledRule<T>, findsRefusals: boolean): Acceptor<PatternPath<T>> {
+    this.treeOrder = order;
+    this.treeRule = rule;
+    return findsRefusals ? this.collector : this.acceptor;
+  }
+
+  /** Whether a list of the rule or of the path refuses the client, and the request meets the path's other conditions. */
+  refuses(rule: CompiledRule<T>, path: CompiledPath<T>): boolean {
+    const { realIp, head } = this;
+    if (this.admits(rule) && path.ipFilter?.allows(realIp) !== false) return false;
+    return (path.methods.length === 0 || path.methods.includes(head.method)) && this.holds(path);
+  }
+
+  noteRefusal(refusing: Matched<T>): void {
+    this.refusals.push(refusing);
+    this.ipDenied = true;
+  }
+
+  isBarred(order: number, rule: CompiledRule<T>, path: CompiledPath<T>, pattern: PatternPath<T> | null): boolean {
+    if (this.refusals.length === 0) return false;
+    const taker = { order, rule, path, pattern: pattern?.pattern ?? null };
+    return this.refusals.some((refusing) => isBarredBy(refusing, taker, this));
   }
 
   /** Checks the rule's ipFilter and records a denial. */
@@ -95,7 +146,8 @@ export class Search<T> {
     this.rule = null;
     this.path = null;
     this.pattern = null;
-    this.checkedRule = null;
+    this.checkedRule = this.treeRule = null;
+    if (this.refusals.length > 0) this.refusals.length = 0;
     if (path === null) {
       if (this.ipDenied) return 'IpDenied';
       if (this.conditionFailed) return 'ConditionFailed';

@@ -33,7 +33,6 @@ import {
 import { hasErrors, notFound } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
 import { routeWarnings } from './route-warnings.ts';
-import { reachesSameServers } from './same-servers.ts';
 import { lostHosts } from '../tenancy/hosts.ts';
 import { tenantsFormat, withTenantsFormat } from '../tenancy/log-formats.ts';
 import { compileTracing } from './tracing.ts';
@@ -53,10 +52,7 @@ export const serverCell: CellKind<Output> = {
     const found = [...diagnostics, ...attached.diagnostics, ...inlineKeys(read, parsed)];
     const { origin } = parsed.source;
     const ineffective = [
-      ...toDiagnostics(
-        origin,
-        routeWarnings(object.spec, (open, listed) => reachesSameServers(read, origin.namespace, open, listed)),
-      ),
+      ...toDiagnostics(origin, routeWarnings(object.spec)),
       ...backendWarnings(read, object.spec, origin),
       ...groupWarnings(read, object.spec, origin),
       ...doubledSlashes(object.spec, origin),

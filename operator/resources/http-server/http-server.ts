@@ -41,8 +41,7 @@ const ipFilterSchema = z
       .default([]),
   })
   .meta({
-    description:
-      'Allowed client addresses. Others get 403; on a rule or path, only if no later one accepts the request.',
+    description: 'Allowed client addresses. Others get 403, unless an equal or narrower path accepts them.',
     protects: true,
   });
 

@@ -91,9 +91,17 @@ export function considerRoutes(routed: Routed): Considered {
       }
     }
   }
-  const routes = closest(all);
+  const routes = closest(withBarred(all));
   const considered = linesOf(all, owner.content.semantics === 'ordered');
   return { considered, routes, routesOmitted: all.length + untried - routes.length };
+}
+
+/** If an address list has refused the request and no path has taken it, the paths that match are wider than the list's. */
+function withBarred(all: readonly ConsideredRoute[]): readonly ConsideredRoute[] {
+  const refusing = all.find(({ verdict }) => verdict === 'address');
+  if (refusing === undefined || all.some(({ verdict }) => verdict === 'selected')) return all;
+  const reason = `matches, but is wider than ${refusing.match}, whose \`ipFilter\` has refused the client`;
+  return all.map((route) => (route.verdict === 'shadowed' ? { ...route, reason } : route));
 }
 
 /** False only if the rule is certainly for other hosts. It is much cheaper than building the rule. */

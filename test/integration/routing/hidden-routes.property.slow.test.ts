@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import type { OwnerContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { compileIpFilter } from '#proxy/router/clients/ip-filter.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { fc } from '#test/support/property.ts';
@@ -47,6 +48,20 @@ const requests = ['a.test', 'b.test', 'c.test', 'x.a.test', 'a.io', 'c.io'].flat
   ),
 );
 
+/**
+ * The rule with only the paths that admit the address. A hidden path may still get clients that another path has refused,
+ * but it deserves its warning all the same.
+ */
+function admitting(rule: RuleContent, address: string): RuleContent {
+  const allows = (list: RuleContent['ipFilter']): boolean => compileIpFilter('', '', list)?.allows(address) !== false;
+  const paths = rule.paths.map((path) => ({
+    ...path,
+    ipFilter: null,
+    methods: allows(rule.ipFilter) && allows(path.ipFilter) ? path.methods : ['NONE'],
+  }));
+  return { ...rule, ipFilter: null, paths };
+}
+
 /** The paths that are reported as hidden, and those that no request reaches. */
 function compare(rules: Fields[], routerKind: string): { reported: string[]; unreached: string[] } {
   const { upserts, diagnostics } = compile(
@@ -54,17 +69,19 @@ function compare(rules: Fields[], routerKind: string): { reported: string[]; unr
   );
   const contents: RuleContent[] = upserts.flatMap(({ unit }) => (unit.kind === 'rule' ? [unit.content] : []));
   const semantics: OwnerContent['semantics'] = routerKind === 'RadixTree' ? 'radix' : 'ordered';
-  const router = owner(contents, { semantics });
-  const places = new Map(
-    router.rules.flatMap((rule, r) => rule.paths.map((path, p) => [path, `spec.rules[${r}].paths[${p}]`] as const)),
-  );
+  const places = new Set(contents.flatMap(({ paths }, r) => paths.map((_, p) => `spec.rules[${r}].paths[${p}]`)));
   const hidden = [...diagnostics.values()].flat().filter(({ code }) => code === 'RouteNeverMatches');
   const reported = [...places.values()].filter((place) => hidden.some(({ path }) => place.startsWith(path)));
   const match = new RouteMatch<string>();
-  for (const head of requests) {
-    for (const address of ['192.0.2.1', '192.0.2.2']) {
+  for (const address of ['192.0.2.1', '192.0.2.2']) {
+    const router = owner(
+      contents.map((rule) => admitting(rule, address)),
+      { semantics },
+    );
+    for (const head of requests) {
       router.route(head, address, match);
-      if (match.path !== null) places.delete(match.path);
+      if (match.rule !== null)
+        places.delete(`spec.rules[${router.rules.indexOf(match.rule)}].paths[${match.path?.index}]`);
     }
   }
   return { reported, unreached: [...places.values()] };

@@ -87,14 +87,6 @@ export const protectionDiagnostics = {
     cause: '`rewriteTarget: /` replaces a `pathPrefix` without a trailing slash.',
     remedy: 'Use `stripPrefix: true` instead.',
   },
-  AddressListBypassed: {
-    severity: 'warning',
-    title: 'Refused addresses reach the backend anyway',
-    cause:
-      'A client that the `ipFilter` of a rule or path refuses is tried on the other paths, and one of them takes it to the same backend or the same servers.',
-    remedy:
-      'Add a path with the same conditions right after it, whose pipeline answers 403. Or give the other path the same `ipFilter`.',
-  },
   RouteNeverMatches: {
     severity: 'warning',
     title: 'Rule or path gets no requests',
