@@ -97,7 +97,6 @@ export function sameUnit(a: CompiledUnit, b: CompiledUnit): boolean {
     a.unit.name === b.unit.name &&
     a.unit.hash === b.unit.hash &&
     a.inputs === b.inputs &&
-    sameValue(a.substitute, b.substitute) &&
     sameValue(a.settings, b.settings) &&
     sameValue(a.filterOrigins, b.filterOrigins)
   );

@@ -107,7 +107,7 @@ function mocked(filter: Filter, dry: DryRequest): FilterOutcome {
 /** Runs a filter that neither waits nor keeps state. Bodies stay empty, because they are no part of a prediction. */
 function handled(definition: FilterDefinition, { name, spec }: Filter, { ctx }: DryRequest): FilterOutcome {
   const scope = { id: name, name, bytes: () => Buffer.alloc(0) } as Partial<FilterScope> as FilterScope;
-  // As when a pipeline is built, the schema adds the defaults that an older operator does not send.
+  // As when a pipeline is built, the schema adds the defaults that a stored unit may lack.
   const { data } = definition.schema.spec.safeParse(spec);
   const instance = data && definition.create(data, scope);
   const result = instance && 'handle' in instance ? instance.handle(ctx) : null;

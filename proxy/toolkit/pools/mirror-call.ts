@@ -24,7 +24,7 @@ export const mirrorLimits = {
 
 type Outcome = 'mirrored' | 'mirror_failed' | 'mirror_dropped';
 
-/** Returns nothing for a unit of an operator with protocol 1.11 or older, which has no upstream for the mirror pool. */
+/** Returns nothing for a unit from an old state folder, which has no upstream for the mirror pool. */
 export function createMirror({ filter, failureCodes }: Pool, scope: FilterScope): Mirror | undefined {
   if (filter === undefined || !scope.hasUpstream('mirrorPool')) return undefined;
   const takes = compileRequestMatcher(filter, scope);

@@ -21,7 +21,6 @@ import { guardOf, type HostGuard, holderOf, protectsHost } from './holder.ts';
 import { ingressPortCell } from './listeners.ts';
 import { memberId, memberNamespace, memberOrigin, memberTitle } from './member-id.ts';
 import { type NginxShare, nginxShares } from '../nginx/compile/host.ts';
-import { withPlainOwner } from '../nginx/compile/substitutes.ts';
 import { oldestOf, servedMembers } from './order.ts';
 import { certifiersOf, hasCertificate, unreadCertificate, secretCarrierCell } from './tls.ts';
 
@@ -221,8 +220,7 @@ export const ingressOwnerCell: CellKind<Output> = {
       if (port === 'https' && hasGuests) content.certifiers = certifiersOf(read, host, members);
       if (port === 'https' && tls !== undefined) content.tls = tls;
       const name = unitName('owner', 'Ingress', port, `${host}${challenged === null ? '' : '/challenges'}`);
-      const owner = emit('owner', name, content, [first, ...others]);
-      return [members[0]?.nginx?.partlyProtected === false ? withPlainOwner(owner) : owner];
+      return [emit('owner', name, content, [first, ...others])];
     });
     const closed = members.flatMap((member) => closedRule(member, host));
     return { units: units.concat(closed), diagnostics: noFindings };

@@ -48,7 +48,6 @@ import { isAffected } from '../nginx/compile/host.ts';
 import { wwwUnits } from '../nginx/compile/host-redirects.ts';
 import { plainMatch } from '../nginx/compile/paths.ts';
 import { NginxRoutes, type RulePaths } from '../nginx/compile/routes.ts';
-import { withSubstitute } from '../nginx/compile/substitutes.ts';
 import { ingressOptions } from './options.ts';
 import { certifiedHosts, tlsHostsOf } from './tls-hosts.ts';
 import { lostHosts, secretFindings, secretlessFindings } from './tls.ts';
@@ -119,7 +118,7 @@ function compileIngress(
       if (fallback !== null && share.fallbackLost === null) contents.push(fallback);
       const filtered =
         own.length === 0 ? contents : contents.map((path) => ({ ...path, ...pipelineChain([...own, path.pipeline]) }));
-      made = { contents: filtered, plain: filtered };
+      made = { contents: filtered };
     }
     served += made.contents.length;
     for (const winner of [...Object.values(share.lost), share.fallbackLost]) if (winner !== null) winners.add(winner);
@@ -165,7 +164,6 @@ function ruleUnits(
     share,
     cover,
     contents,
-    plain,
     leaving,
     www,
   }: RulePaths & { readonly host: string; readonly share: HostMember; readonly cover: Cover },
@@ -178,8 +176,7 @@ function ruleUnits(
   const unitOf = (name: string, adapt: (path: PathContent, inner: PathContent) => PathContent): CompiledUnit => {
     const pathOf = (inner: PathContent): PathContent => adapt(wrap(inner), inner);
     const content: RuleContent = { hosts, ipFilter: null, paths: contents.map(pathOf) };
-    const unit = emit('rule', name, content, [source]);
-    return plain === contents ? unit : withSubstitute(unit, { ...content, paths: plain.map(pathOf) });
+    return emit('rule', name, content, [source]);
   };
   const accessLog = object?.spec.settings.accessLog;
   const logged = (path: PathContent): PathContent =>

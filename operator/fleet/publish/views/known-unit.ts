@@ -36,14 +36,10 @@ export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean 
   return audiences.includes(runnerAudience(unit.content.namespace)) || audiences.includes(allFunctions);
 }
 
-/** The first minor version of the protocol whose proxies need no substitutes. */
-const withoutSubstitutes = 12;
-
 /** The unit as sent to a proxy with an older protocol. Returns the same object if the unit uses no newer fields. */
 export function reducedUnit(known: CompiledUnit, minor: number): CompiledUnit {
   const { kind, name, origins, content } = known.unit;
-  const usable = minor < withoutSubstitutes ? (known.substitute ?? content) : content;
-  const kept = contentFor(kind, withOlderFilters(usable, minor), minor);
+  const kept = contentFor(kind, withOlderFilters(content, minor), minor);
   if (kept === content) return known;
   const { hash, bytes } = measureUnit(kind, name, kept, origins);
   // Only the content differs, and it is still valid for the kind.

@@ -6,7 +6,6 @@ import { type BalancerSettings, restricts, type Route } from '../annotations/rou
 import { reroutes } from '../snippets/model.ts';
 import type { Translation } from '../annotations/translate.ts';
 import type { IngressPath, IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
-import { needsAnnotations } from './substitutes.ts';
 
 export interface ClaimedSetting {
   readonly key: string;
@@ -17,7 +16,6 @@ export interface ClaimedSetting {
 
 export interface NginxClaim {
   readonly regexp: boolean;
-  readonly needsAnnotations: boolean;
   /** See refusesRequests(). */
   readonly restricts: boolean;
   /** A snippet may rewrite a path into that of another Ingress. */
@@ -45,7 +43,6 @@ export function nginxClaim(
   const www = wwwCounterpart(route, host);
   return {
     regexp: paths.some(({ path }) => isRegexp(route, path)),
-    needsAnnotations: needsAnnotations(translation),
     restricts: refusesRequests(translation),
     reroutes: reroutes(route.snippets),
     answersAll: answersAll(translation) || www !== null,

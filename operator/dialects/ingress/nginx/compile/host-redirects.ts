@@ -11,7 +11,6 @@ import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { hostMatches } from '#operator/dialects/ingress/compile/claims.ts';
 import type { BalancerSettings, Route } from '../annotations/route.ts';
 import { searches } from '../snippets/phases.ts';
-import { withSubstitute } from './substitutes.ts';
 
 /**
  * Whether every request for a path is redirected to a host other than `names`. `pattern` is the path's regular
@@ -54,6 +53,5 @@ export function wwwUnits(source: Source, listener: string, { from, path, balance
   // Among owners of equal rank the smaller key wins. The host's owner has the host as its key, and a space sorts before it.
   const precedence = { rank: 1, createdAt: '', key: ` ${rule.unit.name}` };
   const owner = { ...ownerContent(listener, precedence, [rule.unit.name]), ...balancer };
-  const unit = emit('owner', objectUnit('owner', source.origin, from, 'www'), owner, [source]);
-  return [withSubstitute(unit, { ...owner, rules: [] }), rule];
+  return [emit('owner', objectUnit('owner', source.origin, from, 'www'), owner, [source]), rule];
 }

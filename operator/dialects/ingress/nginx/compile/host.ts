@@ -29,8 +29,6 @@ interface ForeignSetting {
 
 export interface NginxShare {
   readonly regexp: boolean;
-  /** Only some of the host's Ingresses are protected, so `//admin` must be normalized before routing. */
-  readonly partlyProtected: boolean;
   /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
   readonly hasRoot: boolean;
   /** This Ingress belongs to a guest namespace, and the holder answers the requests that no path matches. */
@@ -77,7 +75,6 @@ export function nginxShares(
   );
   if (canaries.length === 0 && claims.every(({ nginx }) => nginx === undefined)) return [];
   const regexp = claims.some(({ nginx }) => nginx?.regexp === true);
-  const partlyProtected = new Set(claims.map(({ nginx }) => nginx?.needsAnnotations === true)).size > 1;
   const holderClaims = claims.filter(({ id }) => memberNamespace(id) === holder.namespace);
   const aliases = aliasesOf(read, host, holderClaims);
   const settings = claims.flatMap(({ id, nginx }, age) =>
@@ -105,7 +102,6 @@ export function nginxShares(
     });
     return {
       regexp,
-      partlyProtected,
       hasRoot: claim === root,
       yieldsUnmatched: holderAnswersUnmatched && memberNamespace(claim.id) !== holder.namespace,
       tls,

@@ -16,7 +16,6 @@ import { digest, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { placeholderService, compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
-import { serviceNamed, spokenOf } from '#operator/compile/tenancy/references.ts';
 import { lacksPods } from '#operator/compile/upstreams/endpoints.ts';
 import { hasReadyStandby } from '#operator/compile/upstreams/standby.ts';
 import type { CompiledUnit, FilterOrigins } from '#operator/compile/result.ts';
@@ -32,7 +31,6 @@ import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import { readGeneratedPipeline } from '#operator/compile/pipelines/generated.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 import { snippetTarget } from './snippets.ts';
-import { withPlainBackend } from './substitutes.ts';
 
 export interface Canary {
   readonly source: Source;
@@ -49,8 +47,6 @@ export interface Wanted extends Pick<Place, 'pattern' | 'folder' | 'www' | 'loca
   readonly host: string;
   readonly path: string;
   readonly canary?: Canary | undefined;
-  /** Older proxies may serve the backend without the annotations. */
-  readonly mayBePlain: boolean;
 }
 
 export class NginxPipelines {
@@ -178,9 +174,7 @@ export class NginxPipelines {
       scopes: Object.fromEntries(targets.map(([filter, target]) => [filter, this.scopeOf(wanted, filter, target)])),
       path: '',
     });
-    this.units.push(
-      ...(wanted.mayBePlain ? units.map((unit) => withPlainBackend(unit, this.portHasTls(wanted))) : units),
-    );
+    this.units.push(...units);
     // A pipeline without a backend leaves our generated retry policy unused. Users cannot act on that warning.
     const hasBackend = targets.some(([filter]) => filter === 'proxy');
     const relevant = diagnostics.filter(
@@ -220,12 +214,6 @@ export class NginxPipelines {
       stable === undefined ||
       !hasReadyStandby(this.read, { ...backend, namespace }, this.scopeOf(wanted, 'proxy', stable))
     );
-  }
-
-  private portHasTls({ backend, at }: Wanted): boolean {
-    if (backend?.kind !== 'service') return false;
-    const named = serviceNamed(this.read, backend, { object: this.source.origin, path: at });
-    return 'found' in named && spokenOf(named.found.port).scheme === 'https';
   }
 
   private targetsOf({ backend, at, canary, route }: Wanted): Targets {

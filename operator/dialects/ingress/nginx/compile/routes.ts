@@ -22,7 +22,6 @@ import { lookupFor } from './objects.ts';
 import { lastMatch, type PathReading, plainMatch, readPath } from './paths.ts';
 import { type Canary, NginxPipelines, type Wanted } from './pipelines.ts';
 import { pathLocations } from './snippets.ts';
-import { needsAnnotations } from './substitutes.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { memberOrigin, memberTitle } from '#operator/dialects/ingress/compile/member-id.ts';
 import { type Attachments, pipelineChain } from '#operator/dialects/ingress/compile/attached.ts';
@@ -41,8 +40,6 @@ interface HostShare {
 
 export interface RulePaths {
   readonly contents: PathContent[];
-  /** The paths for proxies that are too old to run the annotations (substitutes.ts). */
-  readonly plain: PathContent[];
   /** The paths in `contents` that redirect all requests to another host (host-redirects.ts). */
   readonly leaving?: ReadonlySet<PathContent>;
   /** The redirect of `from-to-www-redirect`. Only set if it has to go before the host's redirect to HTTPS. */
@@ -82,18 +79,14 @@ export class NginxRoutes {
     const closed = spec.closed || translation.closed || unreached.some((one) => one.closes);
     const from = wwwCounterpart(route, host);
     const www = from !== null && share.aliases.includes(from) ? { from, to: host } : undefined;
-    const mayBePlain = !needsAnnotations(translation);
-    const plain: PathContent[] = [];
     const leaving = new Set<PathContent>();
     const noted = (content: PathContent, pattern: string | undefined): PathContent => {
       if (redirect && leavesHost(route, pattern, [host, ...share.aliases])) leaving.add(content);
       return content;
     };
-    const contentOf = (wanted: Omit<Wanted, 'route' | 'www' | 'host' | 'mayBePlain'>): PathContent => ({
+    const contentOf = (wanted: Omit<Wanted, 'route' | 'www' | 'host'>): PathContent => ({
       ...openPath,
-      ...pipelineChain(
-        closed ? [null] : this.pipelines.chainOf({ ...wanted, route, www, host, mayBePlain }, this.attached),
-      ),
+      ...pipelineChain(closed ? [null] : this.pipelines.chainOf({ ...wanted, route, www, host }, this.attached)),
       clientMaxBodySize: route.maxBodySize,
       ...(route.tracing === undefined ? {} : { tracing: route.tracing }),
     });
@@ -106,7 +99,6 @@ export class NginxRoutes {
         : readPath(path, translation, share.regexp);
       if (problem !== undefined) {
         this.diagnostics.push(diagnostic('ExpressionNotSupported', this.ingress.source.origin, `${at}.path`, problem));
-        plain.push({ ...openPath, pipeline: null, ...plainMatch(path) });
         return matches.map((match) => ({ ...openPath, pipeline: null, ...match }));
       }
       const canary = this.canaryOf(share.canaries[key], host, key);
@@ -119,7 +111,6 @@ export class NginxRoutes {
         path: path.path,
         canary,
       });
-      plain.push({ ...content, ...plainMatch(path), rewriteTarget });
       return matches.map((match) => noted({ ...content, ...match, rewriteTarget }, place.pattern));
     });
     if (this.attached.length > 0 && accessNeedsSnippets(route)) this.report([lateLoginFinding]);
@@ -129,9 +120,7 @@ export class NginxRoutes {
     if (fallback) {
       const root = { backend: spec.defaultBackend, path: '/', pattern };
       const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
-      const content = contentOf({ ...root, at: 'spec.defaultBackend', locations });
-      contents.push(noted(content, pattern));
-      plain.push(content);
+      contents.push(noted(contentOf({ ...root, at: 'spec.defaultBackend', locations }), pattern));
     } else if (!share.yieldsUnmatched && !contents.some(({ pathPrefix }) => pathPrefix === '/')) {
       const root = { backend: null, path: '/', pattern };
       if (isRoot) {
@@ -141,9 +130,9 @@ export class NginxRoutes {
         contents.push({ ...contentOf({ ...root, at: 'spec' }), ...lastMatch });
       }
     }
-    const made = { contents, leaving, plain: mayBePlain ? plain : plain.map((path) => ({ ...path, pipeline: null })) };
+    const made = { contents, leaving };
     if (www === undefined || translation.closed || !redirect || !share.ownsAliases) return made;
-    const chain = this.pipelines.chainOf({ backend: null, path: '/', at: 'spec', route, www, host, mayBePlain }, []);
+    const chain = this.pipelines.chainOf({ backend: null, path: '/', at: 'spec', route, www, host }, []);
     const path = { ...openPath, ...pipelineChain(chain) };
     return { ...made, www: { from: www.from, path, balancer: share.balancer } };
   }

@@ -22,7 +22,7 @@ import { marked } from '../annotations/origins.ts';
 
 const maxSearches = 3;
 
-/** Proxies before 0.6 ignore `reroute`. They go on with the path's own backend, or with a refusal that follows. */
+/** Hands a request whose path was rewritten to the route of its new path. */
 export function handOver(...when: Condition[]): Step {
   return { when: [holds('moved', '1'), ...when], do: [], reroute: true };
 }

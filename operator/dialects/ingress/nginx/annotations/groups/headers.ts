@@ -43,7 +43,7 @@ export const headers: Feature = {
     readBalancer(keys, route);
     const host = textWithVariables(keys, 'upstream-vhost');
     if (host !== undefined) route.requestHeaders.push(marked('upstream-vhost', requestHeader('Host', host)));
-    // Earlier versions served Ingresses of our own class without these headers, so an upgrade must not close them.
+    // Stored Ingresses of our own class may name a ConfigMap that does not exist. They are served without the headers.
     const custom = keys.entries('custom-headers', 'ConfigMap', { optional: !keys.context.isNginxClass });
     for (const [name, value] of Object.entries(custom ?? {})) {
       if (isHeaderName(name))
