@@ -14,8 +14,8 @@ const blockCommentOrLink = /^ *(`{3,})[^]*?^ *\1$|(<!--[^]*?-->)|\]\((?![a-z]+:)
 /** Covers the entries of the repository's .gitignore files. */
 const ignoredByGit =
   /(^|\/)(node_modules|dist|coverage|\.vitest|\.reports)$|\.(log|key)$|^site\/(pages|\.vitepress\/(cache|\.temp))$/;
-/** Long lists of past changes and of measurements, which would match almost every search. */
-const unsearched = new Set(['docs/operations/older-versions.md', 'docs/internals/benchmark-targets.md']);
+/** Long lists of measurements, which would match almost every search. */
+const unsearched = new Set(['docs/internals/benchmark-targets.md']);
 const languages = { '.ts': 'ts', '.js': 'js', '.json': 'json', '.yaml': 'yaml', '.sh': 'sh' };
 
 /** Only writes the pages that have changed, so that the development server reloads no others. */

@@ -1,6 +1,5 @@
 {{- /*
-The environment variables for a company's HTTP proxy and CAs, as a YAML list. Takes (list root isInTenantNamespace). The
-values of an older release have neither `httpProxy` nor `extraCaCerts`.
+The environment variables for a company's HTTP proxy and CAs, as a YAML list. Takes (list root isInTenantNamespace).
 */ -}}
 {{- define "easegress.egressEnv" -}}
 {{- $values := (first .).Values -}}

@@ -1,5 +1,3 @@
-{{- /* Values of older releases have no `functions`. */ -}}
-
 {{- define "easegress.functionRuntimes" -}}
 {{- (.Values.functions).runtimes | default (list "inline") | join "," -}}
 {{- end -}}
@@ -21,13 +19,11 @@
 {{- end -}}
 {{- end -}}
 
-{{- /* With --reuse-values, a release from before functions has no defaults for the runner. */ -}}
+{{- /* The values of `functions.runner`, with the security contexts of the operator and the probes of the proxies. */ -}}
 {{- define "easegress.runnerValues" -}}
-{{- $resources := dict "requests" (dict "cpu" "100m" "memory" "256Mi") "limits" (dict "memory" "1Gi") -}}
-{{- $values := dict "replicaCount" 1 "resources" $resources "deadlineSeconds" 30 "networkPolicy" true "logLevel" "info" -}}
-{{- range $key, $value := merge (dict) (pick .Values.operator "podSecurityContext" "securityContext") (pick .Values.proxy "livenessProbe" "readinessProbe") -}}
-{{- $_ := set $values $key $value -}}
-{{- end -}}
+{{- include "easegress.refuseNull" (list .Values.functions "functions" "runner") -}}
+{{- include "easegress.refuseNull" (list .Values.functions.runner "functions.runner" "replicaCount" "deadlineSeconds" "networkPolicy" "logLevel") -}}
+{{- $values := merge (dict) (pick .Values.operator "podSecurityContext" "securityContext") (pick .Values.proxy "livenessProbe" "readinessProbe") -}}
 {{- range $key, $value := .Values.functions.runner -}}
 {{- $_ := set $values $key $value -}}
 {{- end -}}

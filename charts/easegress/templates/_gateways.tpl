@@ -1,4 +1,4 @@
-{{- /* Gateways with addresses or proxies of their own. Values of older releases have no `gatewayAPI`. */ -}}
+{{- /* Gateways with addresses or proxies of their own. */ -}}
 
 {{- /* Not empty if Gateways may have their own Service in front of the release's proxies. */ -}}
 {{- define "easegress.gateways.separate" -}}

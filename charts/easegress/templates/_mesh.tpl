@@ -1,4 +1,4 @@
-{{- /* Whether Pods get sidecars from the webhook. The values of an older release have no `mesh`. */ -}}
+{{- /* Whether Pods get sidecars from the webhook. */ -}}
 {{- define "easegress.injection" -}}
 {{- if and (.Values.mesh).enabled (ne ((.Values.mesh).injection).enabled false) -}}
 {{- if not (include "easegress.webhook" .) -}}
@@ -10,7 +10,9 @@ true
 
 {{- /* The value of --mesh-sidecar. */ -}}
 {{- define "easegress.sidecar" -}}
-{{- $own := .Values.mesh.sidecar | default (include "easegress.sidecarDefaults" . | fromYaml) -}}
+{{- include "easegress.refuseNull" (list .Values.mesh "mesh" "sidecar") -}}
+{{- $own := .Values.mesh.sidecar -}}
+{{- include "easegress.refuseNull" (list $own "mesh.sidecar" "guaranteedResources") -}}
 {{- $args := list (printf "--restrict-upstreams=%v" .Values.proxy.restrictUpstreams) -}}
 {{- with .Values.proxy.allowUpstreams }}{{ $args = append $args (printf "--allow-upstreams=%s" (join "," .)) }}{{ end -}}
 {{- with .Values.proxy.clusterNetworks }}{{ $args = append $args (printf "--cluster-networks=%s" (join "," .)) }}{{ end -}}
@@ -23,7 +25,7 @@ true
   "imagePullPolicy" .Values.image.pullPolicy
   "imagePullSecrets" ($own.imagePullSecrets | default list)
   "resources" ($own.resources | default dict)
-  "guaranteedResources" ($own.guaranteedResources | default (include "easegress.sidecarDefaults" . | fromYaml).guaranteedResources)
+  "guaranteedResources" $own.guaranteedResources
   "securityContext" (include "easegress.securityContext" (list . $own.securityContext) | fromYaml)
   "logLevel" ($own.logLevel | default "info")
   "args" (concat $args ($own.extraArgs | default list))
@@ -31,18 +33,11 @@ true
   | toJson -}}
 {{- end -}}
 
-{{- /* For `helm upgrade --reuse-values` from a release that had no mesh. */ -}}
-{{- define "easegress.sidecarDefaults" -}}
-resources:
-  requests: { cpu: 50m, memory: 64Mi }
-  limits: { memory: 512Mi }
-guaranteedResources: { cpu: 500m, memory: 256Mi }
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
-  seccompProfile: { type: RuntimeDefault }
+{{- /* (list values path key...): refuses a null for one of these keys, because Helm then drops the chart's default. */ -}}
+{{- define "easegress.refuseNull" -}}
+{{- range slice . 2 -}}
+{{- if kindIs "invalid" (index (first $) .) -}}
+{{- include "easegress.refuse" (printf "%s.%s is null; remove it from your values to get the default, and upgrade with --reset-then-reuse-values" (index $ 1) .) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}

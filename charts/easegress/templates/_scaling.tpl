@@ -29,12 +29,6 @@ So if the previous revision may have had the field, this revision copies the liv
 {{- $namespace := include "easegress.namespace" .root -}}
 {{- $live := lookup "apps/v1" "Deployment" $namespace .name | default dict -}}
 {{- $wasStated := not (dig "metadata" "labels" (include "easegress.autoscaledLabel" .) "" $live) -}}
-{{- /* Charts up to 0.6 set no label. Their first revision omitted `replicas` if it had an autoscaler, which then
-has the same chart label as the Deployment. */ -}}
-{{- if and $wasStated $proxy.autoscaling.enabled (eq .root.Release.Revision 2) -}}
-{{- $autoscaler := lookup "autoscaling/v2" "HorizontalPodAutoscaler" $namespace .name | default dict -}}
-{{- $wasStated = ne (dig "metadata" "labels" "helm.sh/chart" "none" $autoscaler) (dig "metadata" "labels" "helm.sh/chart" "" $live) -}}
-{{- end -}}
 {{- /* Server-side apply only resets a field that Helm still owns. That only helps if Helm never patches on the client
 side (the operation Update). Flux may do both: it upgrades with patches, and corrects drift with server-side apply. */ -}}
 {{- $ownsNumber := dict -}}

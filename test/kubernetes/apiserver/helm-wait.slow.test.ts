@@ -97,7 +97,7 @@ it.each([
   for (const revision of [1, 2]) expect(await release(name, specs)).toContain(`REVISION: ${revision}`);
 });
 
-it('does not hang for a status that an earlier release has written', async () => {
+it('does not hang for a stored status without observedGeneration', async () => {
   await release('stored', { Pipeline: pipeline('') });
   kubectl('patch pipeline stored --subresource=status --type=merge -p {"status":{"observedGeneration":null}}');
   await release('stored', { Pipeline: pipeline('') });

@@ -288,7 +288,7 @@ describe.each(['helm', 'helm4'])('fields that others change, with %s,', (program
 
   afterEach(() => runIn('uninstall', 'easegress'));
 
-  const label = (value: string | null): Promise<unknown> =>
+  const label = (value: string): Promise<unknown> =>
     client.request({
       method: 'PATCH',
       path: `/apis/apps/v1/namespaces/${program}/deployments/easegress-proxy`,
@@ -311,13 +311,7 @@ describe.each(['helm', 'helm4'])('fields that others change, with %s,', (program
     await expectRollbackToKeepProxies(values);
   });
 
-  it('survive a rollback if a chart without the label has installed the autoscaler', async () => {
-    await apply(autoscaled);
-    await label(null);
-    await expectRollbackToKeepProxies(autoscaled);
-  });
-
-  it('survive a rollback once the label is set by hand, as the upgrade page advises', async () => {
+  it('survive a rollback once the label is set by hand, as the README of the chart advises', async () => {
     for (const values of ['proxy.replicaCount=4', autoscaled]) await apply(values);
     await label('true');
     await expectRollbackToKeepProxies(autoscaled);

@@ -1,12 +1,7 @@
 // Ingresses of the class nginx in a cluster, while ingress-nginx still writes their address and afterwards.
 
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
-import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
-import { helmProgram } from '#test/support/kubernetes/chart.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
@@ -78,29 +73,5 @@ describe('an Ingress of the class nginx, which has no IngressClass', () => {
     await writeStatus(namespace, 'Ingress', 'shop', { loadBalancer: { ingress: null } });
     await until('it has an address again', async () => (await addressesOf(namespace, 'shop')) !== '');
     expect(await addressesOf(namespace, 'shop')).toBe(ours);
-  });
-});
-
-describe('the command on the upgrade page', () => {
-  it('lists the paths that matched longer ones up to 0.9', async () => {
-    const page = readFileSync(join(import.meta.dirname, '../../../docs/operations/upgrade.md'), 'utf8');
-    const [command = ''] = /^kubectl get ingress[^`]*/m.exec(page) ?? [];
-    await using gateway = await Gateway.create({ flags });
-    const { namespace } = gateway;
-    const paths = { '~/admin': 'app', '~/folder/': 'app', '~': 'app', '/prefix': 'app', '=/exact': 'app' };
-    const objects = [
-      nginxIngress('a', {}, { host: 'a.test', paths }),
-      nginxIngress('b', {}, { host: '', paths: { '~/b': 'app' }, spec: { ingressClassName: null } }),
-      nginxIngress('c', {}, { spec: { rules: [{ host: 'c.test' }] } }),
-    ];
-    for (const object of objects) await namespace.apply(object as Parameters<typeof namespace.apply>[0]);
-    const { kubeconfig } = inject('apiServer');
-    const path = `${dirname(helmProgram())}:${process.env['PATH']}`;
-    const env = { PATH: path, KUBECONFIG: kubeconfig, KUBECACHEDIR: join(dirname(kubeconfig), 'cache') };
-    const lines = execFileSync('sh', ['-c', command], { env, encoding: 'utf8' }).split('\n');
-    expect(lines.filter((line) => line.startsWith(`${namespace.name}/`))).toEqual([
-      `${namespace.name}/a nginx a.test/admin`,
-      `${namespace.name}/b - */b`,
-    ]);
   });
 });

@@ -1,12 +1,9 @@
 // The mesh in the chart: its permissions and its webhook only exist when it is enabled.
 
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
-import { readYaml } from '#operator/resources/yaml/yaml.ts';
 import { readSidecarSettings } from '#proxy/features/mesh/sidecar/settings.ts';
-import { at, chartFolder, render, type Values } from '#test/support/kubernetes/chart.ts';
+import { render, type Values } from '#test/support/kubernetes/chart.ts';
 
 async function settingsOf(values: Values) {
   return readOperatorSettings((await render(values)).workload('operator').args.slice(1), {});
@@ -30,11 +27,13 @@ it('gives sidecars the image and connect policy of the proxies, and passes varia
   expect(meshSidecar?.args).toContain('--allow-upstreams=10.1.0.0/16');
 });
 
-it('has the same defaults with the values of a release that had no mesh', async () => {
-  const [document] = readYaml(await readFile(join(chartFolder, 'values.yaml'), 'utf8')).documents;
-  const { resources, guaranteedResources, securityContext } = at(document?.value, 'mesh.sidecar') as Values;
-  const { meshSidecar } = await settingsOf({ mesh: { enabled: true, sidecar: null, injection: null } });
-  expect(meshSidecar).toEqual(expect.objectContaining({ resources, guaranteedResources, securityContext }));
+it.each([
+  ['mesh.sidecar', { mesh: { enabled: true, sidecar: null } }],
+  ['mesh.sidecar.guaranteedResources', { mesh: { enabled: true, sidecar: { guaranteedResources: null } } }],
+  ['functions.runner', { functions: { namespaces: ['a'], runner: null } }],
+  ['functions.runner.networkPolicy', { functions: { namespaces: ['a'], runner: { networkPolicy: null } } }],
+])('refuses a null that would remove the default of %s', async (path, values) => {
+  await expect(render(values)).rejects.toThrow(`${path} is null`);
 });
 
 it("passes the cluster's networks to the webhook, which may read one ConfigMap of Cilium", async () => {

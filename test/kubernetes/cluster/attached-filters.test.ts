@@ -70,11 +70,6 @@ it('protects one Ingress with an annotation, and covers all with a GlobalFilter'
   for (const each of [space, other]) await expect.poll(() => isCovered(each), patiently).toBe(true);
   await kubectl('wait', 'globalfilter/baseline', '--for=jsonpath={.status.ancestors[0].conditions[0].reason}=Accepted');
 
-  const [columns = ''] =
-    /custom-columns=[^']*FILTERS[^']*/.exec(readFileSync('docs/operations/older-versions.md', 'utf8')) ?? [];
-  expect(await kubectl('get', 'ingresses,globalfilters', '-A', '-o', columns)).toMatch(
-    /shop +Pipeline\/login.*baseline .*IngressClass/s,
-  );
   await remove();
   await expect.poll(() => isCovered(other), patiently).toBe(false);
 });
