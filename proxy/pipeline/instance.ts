@@ -24,6 +24,7 @@ import type { HeldFilter } from './held-filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
 import type { NodePlace, PipelineTrace, TraceStep } from './trace.ts';
 import { ServerError } from './server-error.ts';
+import { noUserHeaders, type UserHeaders } from './user-headers.ts';
 import type { Step } from './step.ts';
 import { askForWhole, isResponseRead, type Reader } from './bodies/whole-response.ts';
 
@@ -63,6 +64,7 @@ export interface PipelineParts {
   readonly identifyingFilters?: number;
   readonly outlook?: Outlook;
   readonly maxBodySize?: number;
+  readonly userHeaders?: UserHeaders;
 }
 
 /** A former version of an upstream, which stays usable until release(). */
@@ -87,6 +89,7 @@ export class PipelineInstance implements RunningFlow {
   readonly identifyingFilters: number;
   /** Tells the logins of earlier pipelines whether this one checks claims. */
   readonly outlook: Outlook;
+  readonly userHeaders: UserHeaders;
   readonly caches: boolean;
   readonly edge: Edge | null;
   readonly reroutes: boolean;
@@ -107,6 +110,7 @@ export class PipelineInstance implements RunningFlow {
     this.hash = parts.hash ?? '';
     this.identifyingFilters = parts.identifyingFilters ?? 0;
     this.outlook = parts.outlook ?? meets.opening;
+    this.userHeaders = parts.userHeaders ?? noUserHeaders;
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
     this.edge = parts.filters.map(({ instance }) => instance.edge).reduce(prevailingEdge, null);
     this.reroutes = parts.filters.some(({ instance }) => instance.reroutes === true);

@@ -12,6 +12,7 @@ import { buildFilter, type PipelineDeps } from './assembly/build-filter.ts';
 import { buildNodes, checkFlow, checkOwnResults, flowOf, schemasOf } from './assembly/build-flow.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { PipelineInstance } from './instance.ts';
+import { userHeadersOf } from './user-headers.ts';
 
 export { PipelineBuildError } from './assembly/build-error.ts';
 export type { PipelineDeps } from './assembly/build-filter.ts';
@@ -56,6 +57,7 @@ export function preparePipeline(
         .length,
       outlook: outlookOf(flow, filterOf),
       maxBodySize: declaredBodyLimit(schemas.values()),
+      userHeaders: userHeadersOf(flow, filterOf),
       nodes: buildNodes(flow, { wholeFlow: flow, schemas, filterOf, held, timer: deps.timer, pipeline, ...steps }),
       // The copy has no spare capacity.
       filters: filters.slice(),

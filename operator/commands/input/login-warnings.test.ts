@@ -286,62 +286,6 @@ describe('the warning that strangers are admitted', () => {
   });
 });
 
-describe('a flow that jumps over a filter that names the user', () => {
-  const skip = (...actions: Mapping[]) => ({
-    name: 'skip',
-    kind: 'Rewriter',
-    steps: [{ when: [{ value: '$uri', equals: '/open' }], do: [...actions, { result: 'result0' }] }],
-  });
-  const remove = (name: string) => ({ requestHeader: { name, value: '' } });
-  const jumping = (guard: Mapping, first = skip()) =>
-    site([first, { ...guard, name: 'guard' }], {
-      flow: [{ filter: 'skip', jumpIf: { result0: 'proxy' } }, { filter: 'guard' }, { filter: 'proxy' }],
-    });
-  const forwardAuth = {
-    kind: 'ForwardAuth',
-    url: 'http://auth.example',
-    copyHeaders: ['Remote-User', 'Authorization'],
-  };
-  const exposedBy = async (objects: Mapping[]) =>
-    (await findingsOf(objects)).flatMap((text) => /can choose (.*?);.*UserHeadersForgeable/.exec(text)?.[1] ?? []);
-
-  it.each<[string, Mapping]>([
-    ['X-User, X-User-Info, X-ID-Token, X-Access-Token', login({ claimHeaders: { 'X-User': 'sub' } })],
-    ['X-AUTH-USER', validator({ basicAuth: { users: valueOf('users') } })],
-    ['X-Authenticated-Userid, X-Authenticated-Scope', validator({ oauth2: { jwt: issuer('a') } })],
-    ['Remote-User', forwardAuth],
-    ['X-Consumer', { kind: 'ConsumerAuth' }],
-  ])('exposes %s, unless the jump removes them', async (headers, guard) => {
-    expect(await exposedBy(jumping(guard))).toEqual([headers]);
-    expect(await exposedBy(jumping(guard, skip(...headers.split(', ').map(remove))))).toEqual([]);
-    expect(await exposedBy(site([{ ...guard, name: 'guard' }]))).toEqual([]);
-  });
-
-  it("includes the headers of a login's Validator", async () => {
-    const flow = [{ filter: 'skip', jumpIf: { result0: 'proxy' } }, { filter: 'login' }, { filter: 'proxy' }];
-    expect(await exposedBy(site([skip(), login({ bearer: 'token' }), token()], { flow }))).toContain('X-Client');
-  });
-
-  it('counts a refusal that leads to the backend, unless the filter has removed its headers', async () => {
-    const optional = (guard: Mapping, result: string) =>
-      site([{ ...guard, name: 'guard' }], {
-        flow: [{ filter: 'guard', jumpIf: { [result]: 'proxy' } }, { filter: 'proxy' }],
-      });
-    expect(await exposedBy(optional(forwardAuth, 'denied'))).toEqual(['Remote-User']);
-    expect(await exposedBy(optional(login(), 'oidcFiltered'))).toEqual([]);
-  });
-
-  it('counts the end of a pipeline that runs before the backend', async () => {
-    const last = { name: 'last', kind: 'RequestAdaptor', header: { del: ['X-ID-Token'] } };
-    const flow = [{ filter: 'skip', jumpIf: { result0: 'last' } }, { filter: 'login' }, { filter: 'last' }];
-    const objects = [
-      secret,
-      object('GlobalFilter', 'outer', { beforePipeline: { flow, filters: [skip(remove('X-User-*')), login(), last] } }),
-    ];
-    expect(await exposedBy(objects)).toEqual(['X-Access-Token']);
-  });
-});
-
 describe('diff', () => {
   const changeOf = async (before: Mapping[], after: Mapping[]) => {
     const { changes } = await reportOf(site(before), site(after));

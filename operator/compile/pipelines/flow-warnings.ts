@@ -1,13 +1,12 @@
 // Warns about filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has
-// received it, or that read a namespace that no node uses. Also collects the warnings about misplaced filters,
-// forgeable user headers and changing cache keys. The pipeline is served anyway.
+// received it, or that read a namespace that no node uses. Also collects the warnings about misplaced filters and
+// changing cache keys. The pipeline is served anyway.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { changingKeys } from './changing-keys.ts';
 import { facts, type KnownFilter, namesIn, type Visit, walkFlow, type WrittenPipeline } from './flow-walk.ts';
-import { forgeableHeaders } from './forgeable-headers.ts';
 import type { Place } from '../engine/inputs.ts';
 import { misplacedFilters } from './misplaced-filters.ts';
 
@@ -32,11 +31,9 @@ export function flowWarnings({ flow, names, filters, stage }: WrittenPipeline, {
     const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
     return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
   });
-  const forgeable = stage === 'after' ? [] : forgeableHeaders({ flow, names, filters }, { object, path });
   return [
     ...ofFilters,
     ...misplacedFilters({ flow, names, filters, stage }, { object, path }),
-    ...forgeable,
     ...changingKeys(flow, names, filters, { object, path }),
   ];
 }

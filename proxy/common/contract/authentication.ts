@@ -5,8 +5,10 @@ import type { SourcedText } from '../primitives/schema/sourced-text.ts';
 import type { PublicPath } from './logins/public-paths.ts';
 
 export interface Authentication {
-  /** The request headers in which the filter tells servers who the user is, once it has passed a request. */
+  /** The request headers that the filter sets from checked or looked-up data. A route removes the client's copies. */
   readonly userHeaders?: readonly string[];
+  /** The request headers that it reads as a credential or as the key of a lookup. They stay if no earlier filter sets them. */
+  readonly keyHeaders?: readonly string[];
   /** It verifies a token, whose claims later filters can judge. */
   readonly verifiesClaims?: boolean;
   /** It verifies bearer tokens, so a login can name it in `bearer`. */

@@ -36,6 +36,7 @@ export const certExtractorSchema = defineFilterSchema({
   role: 'adaptor',
   placement: beforeCall,
   access: { ...each(noDirection, 'certIndex', 'target', 'field'), headerKey: weakerIfUnset },
+  authentication: ({ target, field, headerKey = `tls-${target}-${field}` }) => ({ userHeaders: [headerKey] }),
   status: 'stable',
   untrusted: 'yes',
 });

@@ -59,8 +59,10 @@ export const consumerAuthSchema = defineFilterSchema({
     preflights: !allowPreflights && keyFrom.every(({ query }) => query === undefined) && 'refuses',
   }),
   identifies: true,
-  removedHeaders: ({ consumerHeader }) => [consumerHeader],
-  authentication: ({ consumerHeader }) => ({ userHeaders: [consumerHeader] }),
+  authentication: ({ consumerHeader, keyFrom }) => ({
+    userHeaders: [consumerHeader],
+    keyHeaders: keyFrom.flatMap(({ header }) => header ?? []),
+  }),
   usesConsumers: () => true,
   guesses: { keyauth: '', consumer: '', consumers: '', quota: '' },
   status: 'stable',

@@ -138,12 +138,13 @@ class ForwardAuth implements FilterInstance<Result> {
   }
 
   private check(variables: Variables, body: Buffer | null): ResultOrToken<Result> {
-    const request = this.requestOf(variables, body);
+    const asked = withClientCopies(variables);
+    const request = this.requestOf(asked, body);
     // A client could otherwise reach an endpoint that always responds with 200, or match the rule for another path.
     if (hasParentSegment(unescapeBytes(rawPathOf(this.usesGrpc ? variables.target : request.target))))
       return this.refuse(variables.ctx, 400, 'the path for the authentication server would contain `..`');
     if (this.usesGrpc) return this.askByGrpc(variables, request);
-    const key = this.cache?.keyOf(variables, request) ?? null;
+    const key = this.cache?.keyOf(asked, request) ?? null;
     const known = key === null ? null : (this.cache?.get(key, request) ?? null);
     if (known === null) return this.ask(variables, request, key);
     this.scope.count('cached');
@@ -283,6 +284,21 @@ class ForwardAuth implements FilterInstance<Result> {
     reject(ctx, error);
     return 'failed';
   }
+}
+
+/**
+ * Adds the client's copies of the headers that the route has removed because its filters set them. The server may need
+ * them for its verdict, as when a client asks for a tenant in `X-Tenant`, and the server confirms it in the same header.
+ */
+function withClientCopies(variables: Variables): Variables {
+  const { request, authority, target } = variables;
+  const { withheld } = request.headers;
+  if (withheld === null) return variables;
+  const headers = request.headers.clone();
+  withheld.names.forEach((name, index) => {
+    if (!request.headers.has(name.toLowerCase())) headers.append(name, withheld.values[index] ?? '');
+  });
+  return variables.withUrl(authority, target, { ...request, headers });
 }
 
 /** Patterns that make a path ambiguous. */

@@ -97,7 +97,8 @@ export class Outcomes {
     const copied =
       this.spec.copyAllHeaders === true ? new Map([...copiable(identity?.names ?? []), ...this.copied]) : this.copied;
     if (copied.size > 0) {
-      for (const name of headers.names.filter((one) => copied.has(normalName(one)))) headers.delete(name.toLowerCase());
+      const present = headers.withheld === null ? headers.names : [...headers.names, ...headers.withheld.names];
+      for (const name of present.filter((one) => copied.has(normalName(one)))) headers.delete(name.toLowerCase());
       identity?.names.forEach((name, index) => {
         const value = identity.values[index] ?? '';
         const copiedName = (this.spec.removeOnly === true ? this.copied : copied).get(normalName(name));

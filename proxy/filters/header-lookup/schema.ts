@@ -43,7 +43,10 @@ export const headerLookupSchema = defineFilterSchema({
   access: { ...each(noDirection, 'headerKey', 'data', 'etcdPrefix', 'pathRegExp'), headerSetters: weakerIfUnset },
   status: 'stable',
   identifies: true,
-  authentication: ({ headerSetters }) => ({ userHeaders: headerSetters.map(({ headerKey }) => headerKey) }),
+  authentication: ({ headerKey, headerSetters }) => ({
+    userHeaders: headerSetters.map((setter) => setter.headerKey),
+    keyHeaders: [headerKey],
+  }),
   untrusted: 'yes',
   check: ({ data = '', etcdPrefix = '' }) => {
     if (data !== '' && etcdPrefix !== '') {

@@ -160,7 +160,6 @@ export const oidcAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long', 'logged_in', 'login_failed', 'logged_out'],
   pools: ({ service, discovery }) => providerPools('service', service, discovery),
-  removedHeaders: userHeadersOf,
   authentication(fields) {
     const field = fields.discovery === undefined ? 'authorizationEndpoint' : 'discovery';
     const host = openProviderOf(fields[field]);

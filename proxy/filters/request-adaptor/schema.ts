@@ -137,7 +137,6 @@ export const requestAdaptorSchema = defineFilterSchema({
     if (replacePrefix) return { prefix: replacePrefix.prefix, target: replacePrefix.replace };
     return regexpReplace && { regexp: regexpReplace.regexp, target: regexpReplace.replace };
   },
-  removedHeaders: ({ header }) => [...(header?.del ?? []), ...Object.keys(header?.set ?? {})],
   access: {
     ...harmless('method', 'host', 'path', 'body', 'compress', 'decompress'),
     ...each(noDirection, 'sign', 'template', 'leftDelim', 'rightDelim'),

@@ -122,7 +122,8 @@ function writerOf(name: string, append: boolean): (headers: HeaderList, value: s
 function removerOf(parts: readonly string[]): (headers: HeaderList) => void {
   const hasLetters = /[a-z]/.test(parts.join(''));
   const required = hasLetters ? '' : (parts.find((part) => part !== '') ?? '');
-  return (headers) => {
+  return function remove(headers) {
+    if (headers.withheld !== null) remove(headers.withheld);
     for (let at = headers.length - 1; at >= 0; at--) {
       const name = headers.names[at] ?? '';
       if (!name.includes(required) || !matchesParts(hasLetters ? name.toLowerCase() : name, parts)) continue;

@@ -196,32 +196,11 @@ export const rewriterSchema = defineFilterSchema({
       return test?.equals?.includes('$') === true ? {} : { exact: test?.equals, regex: test?.matches };
     });
   },
-  removedHeaders: ({ steps }, result) => headersEditedBefore(result, steps),
   join: (specs) => ({ steps: specs.flatMap(({ steps }) => steps) }),
   access: { steps: stepsDirection },
   status: 'stable',
   untrusted: 'yes',
 });
-
-/** The request headers that are set or removed on every way through the steps that ends with the result `wanted`. */
-function headersEditedBefore(wanted: string, steps: readonly Step[]): string[] {
-  const always = new Set<string>();
-  // `always` only grows, so every later way shares what it held at the first way. Only that way's `own` edits can be lost.
-  let common: { readonly always: readonly string[]; readonly own: readonly string[] } | undefined;
-  const commonWith = (own: readonly string[]): NonNullable<typeof common> =>
-    common === undefined
-      ? { always: [...always], own }
-      : { ...common, own: common.own.filter((name) => always.has(name) || own.includes(name)) };
-  for (const { when = [], do: actions } of steps) {
-    const end = actions.findIndex(({ result, respond }) => (result ?? respond) !== undefined);
-    const own = actions.slice(0, end === -1 ? undefined : end).flatMap((one) => one.requestHeader?.name ?? []);
-    if (end !== -1 && (actions[end]?.result ?? 'responded') === wanted) common = commonWith(own);
-    if (when.length === 0) for (const name of own) always.add(name);
-  }
-  if (wanted === '') common = commonWith([]);
-  // If no step gives the result, no request can take a header along that way. `*` stands for all headers.
-  return common === undefined ? ['*'] : [...common.always, ...common.own];
-}
 
 function refuses(one: z.infer<typeof step>): boolean {
   return one.do.some(({ respond }) => respond?.status === 401 || respond?.status === 403);

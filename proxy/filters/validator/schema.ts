@@ -82,13 +82,13 @@ export const validatorSchema = defineFilterSchema({
   untrusted: 'yes',
   pools: (fields) =>
     issuersIn(fields).flatMap(({ path, spec: one }) => providerPools(`${path}.service`, one.service, one.jwksUrl)),
-  removedHeaders: ({ claimHeaders = {} }) => Object.keys(claimHeaders),
   authentication: (fields) => ({
     userHeaders: [
       ...Object.keys(fields.claimHeaders ?? {}),
       ...(fields.oauth2 === undefined ? [] : ['X-Authenticated-Userid', 'X-Authenticated-Scope']),
       ...(fields.basicAuth === undefined ? [] : ['X-AUTH-USER']),
     ],
+    keyHeaders: Object.keys(fields.headers ?? {}),
     verifiesClaims: (fields.jwt ?? fields.oauth2) !== undefined,
     tokens: (fields.jwt ?? fields.oauth2) === undefined ? undefined : tokenChecksOf(fields),
     hasSeveralIssuers: tokenSpecsIn(fields).some(([, token]) => hasSeveralIssuers(token)),

@@ -41,6 +41,7 @@ export class HeaderList {
    */
   #watcher: HeaderWatcher | null = null;
   #received: ReceivedField | null = null;
+  #withheld: HeaderList | null = null;
 
   constructor(names: string[] = [], values: string[] = []) {
     this.names = names;
@@ -137,7 +138,22 @@ export class HeaderList {
     if (this.#watcher !== null) this.#watcher(this, name);
   }
 
+  /** The fields that withhold() has taken out, and that nobody has deleted since. */
+  get withheld(): HeaderList | null {
+    return this.#withheld;
+  }
+
+  /** Removes the fields with this name, but keeps them in `withheld`. */
+  withhold(lower: string): void {
+    const withheld = (this.#withheld ??= new HeaderList());
+    const first = this.indexOf(lower);
+    if (first === -1) return;
+    for (const value of this.getAll(lower)) withheld.append(this.names[first] as string, value);
+    this.removeFrom(lower, first);
+  }
+
   delete(lower: string): void {
+    if (this.#withheld !== null) this.#withheld.delete(lower);
     const first = this.indexOf(lower);
     if (first !== -1) this.removeFrom(lower, first);
   }
@@ -147,6 +163,7 @@ export class HeaderList {
     copy.checked = this.checked;
     copy.#watcher = this.#watcher;
     copy.#received = this.#received;
+    if (this.#withheld !== null) copy.#withheld = this.#withheld.clone();
     return copy;
   }
 

@@ -20,6 +20,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { removeUserHeaders } from '#proxy/pipeline/user-headers.ts';
 import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
 import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
@@ -128,6 +129,8 @@ function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false, he
   if (run.isDecided) return;
   if (!run.stages.hold(plan)) return run.respondEarly({ code: 'RouteUnavailable' }, plan);
   run.noteOriginalRequest();
+  // This precedes prepareRerouting(), so that the next route does not get the client's copies either.
+  removeUserHeaders(run.route.head.headers, plan.stages, run.stages.listenerFilters);
   if (plan.stages.some(mayReroute)) prepareRerouting(run);
   if (run.method === 'OPTIONS') applyMaxForwards(run, plan);
   if (run.isDecided) return;
@@ -245,6 +248,7 @@ function startListenerFilters(
   if (run.isDecided) return;
   const sent = { ...exchange.head, headers: exchange.head.headers.clone() };
   const rerouting = prepareRerouting(run, sent);
+  removeUserHeaders(exchange.head.headers, stages, null);
   const request = forwardedRequest(exchange, run, listener.port);
   request.target = normalisedTarget ?? request.target;
   rerouting.keepBody(request);

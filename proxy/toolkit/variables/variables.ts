@@ -61,9 +61,9 @@ export class Variables {
     this.decoded = plain ?? nginxPathOf(target);
   }
 
-  /** Returns a view with a different `$host` and `$request_uri`. Variables that are set later are shared. */
-  withUrl(authority: string, target: string): Variables {
-    const other = new Variables(this.ctx, this.request, { method: this.method, target, authority });
+  /** Returns a view with a different `$host`, `$request_uri` or request. Variables that are set later are shared. */
+  withUrl(authority: string, target: string, request = this.request): Variables {
+    const other = new Variables(this.ctx, request, { method: this.method, target, authority });
     other.own = this.own ??= new Map();
     other.groups = this.groups;
     other.hasDecodedGroups = this.hasDecodedGroups;

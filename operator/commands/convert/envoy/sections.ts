@@ -2,12 +2,10 @@
 // or not at all. If such a section cannot be converted, the result starts with a filter that refuses every request. That
 // filter keeps the routes closed even after the user has deleted the original policy.
 
-import { forgeableHeadersOf } from '#operator/compile/pipelines/forgeable-headers.ts';
 import { noMetadata, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
 import { kinds } from '#operator/startup/extensions.ts';
-import { listOf, type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
-import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { withUndecided } from '../../input/repository/variables.ts';
 import { Field } from './field.ts';
 
@@ -127,9 +125,7 @@ function faultOf(part: Part, { namespace, name, location }: RawObject): string |
 /** A jump to END would stop the request, so steps are skipped by a jump to a last filter that does nothing. */
 export function pipelineOf(steps: readonly Step[]): Mapping {
   const countOf = ({ skips = 0 }: Step): number => (skips === 'all' ? steps.length : skips === 'next' ? 1 : skips);
-  const filters = steps.map((step, index) =>
-    withRemovals(step, steps.slice(0, index), steps.slice(index + 1, index + 1 + countOf(step))),
-  );
+  const filters = steps.map(({ filter }) => filter);
   if (steps.every(({ skips, passesOver }) => (skips ?? passesOver) === undefined)) return plain({ filters });
   const done = rewriter('done', [{ do: [{ result: '' }] }]).filter;
   const flow = steps.map((step, index) => {
@@ -138,28 +134,6 @@ export function pipelineOf(steps: readonly Step[]): Mapping {
     return { filter: step.filter.name, jumpIf: step.skips && { result0: after(countOf(step)) } };
   });
   return plain({ flow: [...flow, { filter: done.name }], filters: [...filters, done] });
-}
-
-/**
- * Returns the step's filter. If the step can skip filters that put the user's identity into headers, the filter also
- * removes those headers, so that a client cannot forge them. Headers that `earlier` steps set are kept.
- */
-function withRemovals({ filter }: Step, earlier: readonly Step[], skipped: readonly Step[]): Step['filter'] {
-  const headersOf = (step: Step): string[] => {
-    const { name: _, kind, ...fields } = step.filter;
-    const schema = filterSchemas.get(kind);
-    const spec = schema?.spec.safeParse(plain(fields)).data;
-    return schema === undefined || spec === undefined ? [] : forgeableHeadersOf({ schema, spec });
-  };
-  const names = new Set(skipped.flatMap(headersOf));
-  // The policy of the request's own listener or Gateway may have set the same headers before this step.
-  if (names.size === 0 || filter.name === 'other-listener') return filter;
-  for (const name of earlier.flatMap(headersOf)) names.delete(name);
-  const removals = Array.from(names, (name) => ({ requestHeader: { name, value: '' } }));
-  return {
-    ...filter,
-    steps: mappingsIn(filter['steps']).map((one) => ({ ...one, do: [...removals, ...listOf(one['do'])] })),
-  };
 }
 
 /** Returns a step that sets a request header, or removes it if `value` is empty. Returns no step if `header` is undefined. */

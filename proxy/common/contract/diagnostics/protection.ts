@@ -47,14 +47,6 @@ export const protectionDiagnostics = {
     cause: 'The filter only runs when a server already has the request, so the server also acts on refused requests.',
     remedy: 'Move the filter before the one that calls the server. In a GlobalFilter, use `beforePipeline`.',
   },
-  UserHeadersForgeable: {
-    severity: 'warning',
-    title: 'Clients can name their own user',
-    cause:
-      "A filter tells the backend in headers who the user is, but the flow can also reach the backend without passing that filter. The client's own headers then arrive.",
-    remedy:
-      'Remove those headers on the other way through the flow. For an OIDCAdaptor, use `publicPaths` instead of a jump.',
-  },
   AnyAccountAdmitted: {
     severity: 'warning',
     title: 'Login or Validator admits anybody',
