@@ -89,7 +89,7 @@ export interface StartContext extends ControlCore {
     readonly addresses: StatusWriting['addresses'];
   } | null;
   /** The settings of the proxy in the same process. Only `easegress run` has one. */
-  readonly proxy: (ConnectSettings & { readonly portOffset: number }) | null;
+  readonly proxy: (ConnectSettings & { readonly portOffset: number; readonly address?: string }) | null;
 }
 
 export interface Running extends ControlPart {

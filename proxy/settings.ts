@@ -57,6 +57,11 @@ export const proxySettingsSchema = z.strictObject({
     .prefault('info')
     .describe('minimum level to log: error, warn, info or debug'),
   logFormat: oneOf('json', 'text').prefault('json').describe('format of the process log: json or text'),
+  address: z
+    .string()
+    .refine((address) => address === '' || isIP(address) !== 0, 'an IP address such as 127.0.0.1')
+    .default('')
+    .describe('address of the ports for Ingresses, and of all other ports that name none; default: all addresses'),
   portOffset: numberField(0, 65535).prefault('0').describe('number added to the port of every listener'),
   operator: listField().default([]).describe('addresses of the operator as host:port, comma-separated'),
   tokenFile: z.string().default('').describe('file with the token that authenticates the proxy to the operator'),
@@ -209,7 +214,8 @@ export function readProxySettings(
   const lowered = configured.threads === threads && threads < threadsForCpus ? { threadsForCpus } : {};
   const request = Number(cpuStats.request);
   const unusable = configured.threads === threads && threads < request ? { unusableCpuRequest: request } : {};
-  const settings = { ...configured, ...lowered, ...unusable, otel, isShared, fileRoots };
+  const admin = { ...configured.admin, host: configured.admin.host || configured.address };
+  const settings = { ...configured, ...lowered, ...unusable, admin, otel, isShared, fileRoots };
   // Kubernetes gives every Pod the API server's address here. No tenant may use it as an upstream.
   const apiServer = env['KUBERNETES_SERVICE_HOST'] ?? '';
   return isIP(apiServer) === 0 ? settings : { ...settings, refuseUpstreams: [...settings.refuseUpstreams, apiServer] };

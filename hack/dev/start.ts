@@ -1,6 +1,6 @@
 // `npm start`: runs the whole system on one machine. It starts echo upstreams, an operator that reads config/samples
 // (or the given folder), and two proxies as separate processes, connected by the real push stream. Proxy n listens on
-// the objects' ports + 10,000·(n−1). Ctrl-C stops everything and leaves nothing behind.
+// the objects' ports + 10,000·(n−1), on loopback. Ctrl-C stops everything and leaves nothing behind.
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -127,6 +127,7 @@ async function startProxy({ n, operator, dir, print }: ProxyParts): Promise<Chil
     'ca-file': join(operatorDir, 'ca.pem'),
     'token-file': join(operatorDir, 'token'),
     'state-dir': join(dir, name),
+    address: '127.0.0.1',
     'port-offset': String(offset(n)),
     threads: '1',
     admin: `127.0.0.1:${adminPort}`,

@@ -23,6 +23,7 @@ import { targetingCell } from './pipelines/global-filters.ts';
 import { pipelineCell } from './pipelines/pipelines.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
 import { serverCell } from './routes/routes.ts';
+import { ownPathsInput } from './pipelines/own-paths.ts';
 import { clusterDomainInput } from './upstreams/cluster-names.ts';
 import { areaClaims } from './tenancy/areas.ts';
 import { holderCell } from './tenancy/holders.ts';
@@ -84,6 +85,7 @@ export function createCompiler(options: CompilerOptions): Compiler {
   if (options.namespaces !== undefined) graph.set(watchedNamespaces, '', options.namespaces);
   if (options.defaultCertificate !== undefined) graph.set(defaultSecret, '', options.defaultCertificate);
   if (options.tenancy !== undefined) graph.set(tenancyInput, '', options.tenancy);
+  if (options.ownPaths !== undefined) graph.set(ownPathsInput, '', options.ownPaths);
   if (options.clusterDomain !== undefined) graph.set(clusterDomainInput, '', options.clusterDomain);
   if (options.operatorNamespace !== undefined) graph.set(operatorNamespace, '', options.operatorNamespace);
   const setShard = recordInputs(graph);

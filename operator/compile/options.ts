@@ -9,6 +9,7 @@ import type { BugHandler } from './bugs.ts';
 import type { FleetSettings } from './listeners/fleet.ts';
 import { type Provided, type InputKind, Graph, type CellKind } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
+import type { OwnPaths } from '#proxy/common/contract/units/units.ts';
 import type { Tenancy } from './tenancy/options.ts';
 import type { RecordShard } from './tenancy/record.ts';
 
@@ -28,6 +29,8 @@ export type CompilerOptions = ReadOptions &
     readonly customFiltersFrom?: string;
     /** The operator's namespace, which is trusted with `tenancy: strict`. Absent = none. */
     readonly operatorNamespace?: string;
+    /** For an operator that serves a folder. */
+    readonly ownPaths?: OwnPaths;
     /** Absent = `cluster.local`. */
     readonly clusterDomain?: string;
     /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */

@@ -12,6 +12,7 @@ import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { OwnPaths } from '#proxy/common/contract/units/units.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
 import type { SourcedText, ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -294,8 +295,8 @@ export interface FilterScope {
   readonly outbound: Outbound;
   /** The folders that a filter may serve files from; null = any file that the process can read. */
   readonly fileRoots: readonly string[] | null;
-  /** True in a cluster, where pipelines may be written by people other than the owner of the process. */
-  readonly isShared: boolean;
+  /** What the operator and the proxy run from, which no filter may serve. */
+  readonly ownPaths: OwnPaths;
   /** Sends each request to the server in its authority, and tunnels CONNECT. Only while `create` runs. */
   forwarder(settings: ForwarderSettings): Forwarder;
   /**

@@ -77,7 +77,7 @@ export const catalog: Readonly<Record<string, CommandHelp>> = {
 ${atTerminal}`,
     examples: ['run gateway.yaml', 'run manifests --port-offset 10000 --access-log off'],
     flags: [['-f, --files PATH', 'folder or file with manifests; -f is optional'], ...serverFlags.run],
-    common: ['files', 'state-dir', 'console', 'port-offset', 'admin', 'access-log', 'log-level'],
+    common: ['files', 'state-dir', 'console', 'address', 'port-offset', 'admin', 'access-log', 'log-level'],
   },
   operator: {
     usage: ['operator --files PATH [flags]', 'operator --kubernetes [flags]'],

@@ -15,6 +15,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { generatedPrefix, poolPipelineName, unitName } from '#proxy/common/contract/units/names.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
+import { ownPathsFor } from './own-paths.ts';
 import { markErrorFilters } from './error-filters.ts';
 import { bearerErrors, withoutBearers } from './bearer.ts';
 import { copyingFilters } from './copies.ts';
@@ -411,7 +412,7 @@ function compileFilter(
     consumers: unitName('consumers', namespace),
   };
   if (directory) diagnostics.push(...read.provided(consumerDirectories).flatMap((use) => use(read, namespace, place)));
-  const kept = valuesIn(read, filter.schema, spec, values);
+  const kept = { ...valuesIn(read, filter.schema, spec, values), ...ownPathsFor(read, filter.schema) };
   return {
     content: { name, kind: filter.kind, spec, upstreams, ...kept, ...directory, ...asked.content, ...retry.content },
     units,

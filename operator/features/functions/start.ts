@@ -24,7 +24,7 @@ export async function startFunctions(context: StartContext): Promise<Running> {
   const { podNamespace, release, functionNamespaces: namespaces, functionRuntimes: runtimes } = settings;
   const ingress = compiling.ingress ?? ingressOfFiles;
   const gateway =
-    proxy === null ? gatewayOf(ingress, settings.functionGateway) : gatewayOf(ingress, '127.0.0.1', proxy.portOffset);
+    proxy === null ? gatewayOf(ingress, settings.functionGateway) : gatewayOf(ingress, '127.0.0.1', proxy);
   const runners = new Map<string, FleetState['values']>();
   const workers = (namespace: string, revision: string): number | null => {
     const reported = runners.get(cluster === null ? allFunctions : runnerAudience(namespace));
@@ -90,11 +90,13 @@ export async function startFunctions(context: StartContext): Promise<Running> {
 }
 
 /** `host`: where the proxies are, or ``. `offset`: what they add to their ports. */
-function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Gateway {
+function gatewayOf(ingress: IngressOptions, host: string, proxy: StartContext['proxy'] = null): Gateway {
+  const offset = proxy?.portOffset ?? 0;
   const { http, https, publicHttps, private: port, privateHost } = ingress;
   const inside = privateHost === '' ? { host, port: (port ?? 0) + offset } : { host: privateHost, port: 80 };
   return {
-    host,
+    // `--address` does not move the private port.
+    host: proxy?.address || host,
     http: http + offset,
     https: https + offset,
     publicHttps: publicHttps === https ? https + offset : publicHttps,

@@ -1,5 +1,6 @@
 // Derives compile options from the operator's flags: file mode for a folder, the fleet's ports for a cluster.
 
+import path from 'node:path';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { kindsOf, compileHooksOf } from '#operator/startup/combine.ts';
 import { kinds, extensions } from '#operator/startup/extensions.ts';
@@ -27,7 +28,7 @@ export function compilerOptionsOf(settings: OperatorSettings, list = extensions)
     ...(secret === '' ? {} : { defaultCertificate: secret }),
   };
   const shared = list.reduce((all, { options }) => ({ ...options?.(settings), ...all }), core);
-  if (!kubernetes) return { ...shared, portMode: 'files' };
+  if (!kubernetes) return { ...shared, portMode: 'files', ...ownPathsOf(settings) };
   const selfMade = secret === '' && fleetPorts.some(({ https }) => https);
   const fleet = {
     ports: fleetPorts,
@@ -36,4 +37,11 @@ export function compilerOptionsOf(settings: OperatorSettings, list = extensions)
     http3: settings.http3,
   };
   return { ...shared, portMode: 'fleet', fleet, ...(customFiltersFrom === '' ? {} : { customFiltersFrom }) };
+}
+
+/** Commands that only compile objects have no `files`. */
+function ownPathsOf({ files, stateDir, tokenFile }: OperatorSettings): Pick<CompilerOptions, 'ownPaths'> {
+  if (files === '') return {};
+  const state = [stateDir, tokenFile].filter((place) => place !== '').map((place) => path.resolve(place));
+  return { ownPaths: { manifests: path.resolve(files), state } };
 }

@@ -20,6 +20,7 @@ import { compressResponse } from '#proxy/toolkit/compression/gzip.ts';
 import { addVary } from '#proxy/toolkit/fields/vary.ts';
 import { FileBody, type Piece } from './file-body.ts';
 import { folderRedirect, type FolderSpelling } from './folder-redirect.ts';
+import { GatewayFiles } from './gateway-files.ts';
 import { isCompressible } from './media-types.ts';
 import { contentRange, multipart, type Range, rangesOf } from '#proxy/protocols/exchange/ranges.ts';
 import { RootError, RootFolder } from './root-folder.ts';
@@ -35,7 +36,11 @@ export const fileServer = defineFilter({
     const besideManifest = scope.fileOf({ valueFrom: { file: spec.root } });
     // The operator may run in another directory, or on another machine.
     const root = besideManifest === '' || existsSync(spec.root) ? spec.root : besideManifest;
-    const site = new Site(spec, new RootFolder(root, scope.fileRoots), () => scope.now());
+    const site = new Site(spec, {
+      root: new RootFolder(root, scope.fileRoots),
+      gatewayFiles: new GatewayFiles(scope.ownPaths),
+      now: () => scope.now(),
+    });
     return new FileServer(site, spec.compress === 'gzip', scope);
   },
 });

@@ -102,7 +102,7 @@ function refusalOf(error: unknown): NoFile {
   throw error;
 }
 
-function isWithin(folder: string, place: string): boolean {
+export function isWithin(folder: string, place: string): boolean {
   return place === folder || place.startsWith(folder.endsWith('/') ? folder : `${folder}/`);
 }
 

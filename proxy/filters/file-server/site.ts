@@ -12,6 +12,7 @@ import type { Glob } from '#proxy/toolkit/fields/glob.ts';
 import { FileMemory, type FoundFile } from './file-memory.ts';
 import { FileTags, tagOf } from './file-tags.ts';
 import type { FolderSpelling } from './folder-redirect.ts';
+import type { GatewayFiles } from './gateway-files.ts';
 import { globOf, HiddenFiles } from './hidden.ts';
 import { isAsset, mediaTypeOf } from './media-types.ts';
 import { openFile, type NoFile, type OpenFile, type RootFolder } from './root-folder.ts';
@@ -45,6 +46,12 @@ export interface Lookup {
   readonly skipsAppPage: boolean;
 }
 
+interface SiteParts {
+  readonly root: RootFolder;
+  readonly gatewayFiles: GatewayFiles;
+  readonly now: () => number;
+}
+
 const usualLimits = { size: 16 * 1024 * 1024, fileSize: 64 * 1024, ttlMs: 600_000 };
 
 export class Site {
@@ -54,6 +61,7 @@ export class Site {
   private readonly precompressed: readonly FileCoding[];
   private readonly tags = new FileTags();
   private readonly root: RootFolder;
+  private readonly gatewayFiles: GatewayFiles;
   private readonly spec: FileServerSpec;
   private readonly tries: readonly string[];
   /** The entry of `tryFiles` that is the page of a single-page application. */
@@ -65,10 +73,11 @@ export class Site {
     readonly seconds: number;
   }[];
 
-  constructor(spec: FileServerSpec, root: RootFolder, now: () => number) {
+  constructor(spec: FileServerSpec, { root, gatewayFiles, now }: SiteParts) {
     const { cache, hidden, rewrite = '', tryFiles } = spec;
     this.spec = spec;
     this.root = root;
+    this.gatewayFiles = gatewayFiles;
     this.memory = new FileMemory(
       cache === undefined
         ? usualLimits
@@ -150,7 +159,7 @@ export class Site {
     return this.hidden.matches(root, path);
   }
 
-  private async open(wanted: Wanted): Promise<Served | NoFile | 'hidden'> {
+  private async open(wanted: Wanted): Promise<Served | Refusal | NoFile | 'hidden'> {
     const { root, name, accepted } = wanted;
     let missing: NoFile = 'missing';
     for (const coding of [...accepted, null]) {
@@ -163,7 +172,8 @@ export class Site {
     return missing;
   }
 
-  private async serve(open: OpenFile, { name, key, folder }: Wanted, coding: FileCoding | null): Promise<Served> {
+  private async serve(open: OpenFile, wanted: Wanted, coding: FileCoding | null): Promise<Served | Refusal> {
+    const { root, name, key, folder } = wanted;
     const { handle, ...fields } = open;
     const described = (etag: string): FoundFile => ({
       ...fields,
@@ -172,6 +182,7 @@ export class Site {
     });
     let staysOpen = false;
     try {
+      if (await this.gatewayFiles.include(open, root)) return ofGateway;
       if (!this.memory.takes(open.size)) {
         const file = described(await this.tags.of(open));
         staysOpen = true;
@@ -228,6 +239,7 @@ interface Described {
 const notFound: Refusal = { status: 404, message: 'file not found', reason: 'there is no such file' };
 const missingAsset: Refusal = { ...notFound, vary: 'Accept' };
 const hidden: Refusal = { status: 403, message: 'access denied', reason: 'the file is hidden' };
+const ofGateway: Refusal = { ...hidden, reason: "the file is one of the gateway's manifests, or in its state folder" };
 const unsafe: Refusal = {
   status: 400,
   message: 'bad request',

@@ -86,10 +86,7 @@ function compileDestination(
   { forwardKey = '', forwardTo }: { readonly forwardKey?: string | undefined; readonly forwardTo: readonly string[] },
   scope: FilterScope,
 ): GrpcPool['destination'] {
-  if (forwardTo.length === 0 && scope.isShared) {
-    throw new Error('`forwardTo` is empty, so clients could reach every server in the cluster; list the servers in it');
-  }
-  const mayReach = forwardTo.length === 0 ? () => true : compileAllowed(forwardTo);
+  const mayReach = compileAllowed(forwardTo);
   const key = forwardKey.toLowerCase();
   return (request) => {
     const address = request.headers.get(key) ?? '';

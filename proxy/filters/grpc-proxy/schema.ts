@@ -1,7 +1,7 @@
 // Fields of the GRPCProxy filter, which sends gRPC calls to a server of the first matching pool.
 
 import { z } from 'zod';
-import { emptyAllowsAll, harmless, weakerIfAdded, weakerIfSet } from '#proxy/common/contract/access.ts';
+import { harmless, weakerIfAdded, weakerIfSet } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -95,7 +95,7 @@ const loadBalanceSchema = z
         { error: 'a host such as `orders:9001` or `*.example.com:9001`, or a network such as `10.0.0.0/8`' },
       ),
       1000,
-      'Servers that `forward` may reach. Default: all servers; in a cluster the list is required.',
+      'Servers that `forward` may reach. That policy needs the list, and `*:*` allows every server.',
     )
       .meta({ protects: true })
       .default([])
@@ -155,7 +155,7 @@ export const grpcProxySchema = defineFilterSchema({
       loadBalance: {
         ...harmless('policy', 'headerHashKey', 'hashKey', 'slowStart'),
         forwardKey: weakerIfSet,
-        forwardTo: emptyAllowsAll(weakerIfAdded),
+        forwardTo: weakerIfAdded,
       },
     },
     mtls: tlsAccess,
@@ -197,6 +197,14 @@ export function forwards({ loadBalance }: Pick<GrpcPool, 'loadBalance'>): boolea
 }
 
 function checkForward({ loadBalance, standby }: GrpcPool, path: string): PoolFinding[] {
+  if (loadBalance.forwardTo.length === 0)
+    return [
+      [
+        `${path}.loadBalance.forwardTo`,
+        "`forwardTo` lists no servers; list those that clients may reach, or write `['*:*']` for every server",
+        'InvalidPool',
+      ],
+    ];
   if (standby !== undefined)
     return [[`${path}.standby`, 'with policy `forward`, each call names its server; remove `standby`', 'InvalidPool']];
   if ((loadBalance.forwardKey ?? '') !== '') return [];

@@ -125,7 +125,7 @@ describe('SimpleHTTPProxy', () => {
     expect((await tunnel(to)).line).toMatch(/ 400 /);
   });
 
-  it("refuses a pipeline without a list in a cluster, and the machine's own addresses", async () => {
+  it("refuses a pipeline without a list, and in a cluster the machine's own addresses", async () => {
     const own = await reservePort();
     const manifests = {
       'a.yaml': manifest(
@@ -135,10 +135,7 @@ describe('SimpleHTTPProxy', () => {
       ),
     };
     await using cluster = await startWorld({ manifests, via: 'in-process', flags: { 'restrict-upstreams': 'true' } });
-    expect(cluster.condition('Pipeline open', 'Programmed')).toMatchObject({
-      status: 'False',
-      message: expect.stringContaining('`allow` is empty') as string,
-    });
+    expect(cluster.findings('Pipeline open')).toEqual(['InvalidField spec.filters[0].allow']);
     expect((await cluster.ask(own, `CONNECT 127.0.0.1:${echo} HTTP/1.1\r\nHost: a\r\n\r\n`)).status).toBe(503);
     expect(
       (await cluster.ask(own, `GET http://127.0.0.1:${echo}/ HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`)).status,

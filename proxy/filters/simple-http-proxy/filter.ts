@@ -18,12 +18,7 @@ export const simpleHttpProxy = defineFilter({
   schema: simpleHttpProxySchema,
   create(spec, scope) {
     const { allow, timeout, serverMaxBodySize, maxIdleConns, maxIdleConnsPerHost } = spec;
-    if (allow.length === 0 && scope.isShared) {
-      throw new Error(
-        '`allow` is empty, so everyone could reach every server from inside the cluster; list the servers in it',
-      );
-    }
-    const mayReach = allow.length === 0 ? () => true : compileAllowed(allow);
+    const mayReach = compileAllowed(allow);
     const upstream = scope.forwarder({
       title: `${scope.name}#forward`,
       timeout: timeout === undefined ? 0 : durationMs(timeout),

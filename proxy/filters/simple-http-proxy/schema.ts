@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { emptyAllowsAll, harmless, weakerIfAdded } from '#proxy/common/contract/access.ts';
+import { harmless, weakerIfAdded } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -15,7 +15,7 @@ const spec = z.strictObject({
       { error: 'a host such as `api.example.com` or `*.example.com:8443`, or a network such as `10.0.0.0/8`' },
     ),
     1000,
-    'Servers that clients may reach. Without a port, 80 and 443 are allowed. Default: all servers; in a cluster the list is required.',
+    'Servers that clients may reach. Without a port, 80 and 443 are allowed. The list must not be empty, and `*:*` allows every server and port.',
   )
     .meta({ protects: true })
     .default([]),
@@ -39,10 +39,19 @@ export const simpleHttpProxySchema = defineFilterSchema({
   role: 'forwarder',
   access: {
     ...harmless('compression', 'maxIdleConns', 'maxIdleConnsPerHost', 'serverMaxBodySize', 'timeout', 'retryPolicy'),
-    allow: emptyAllowsAll(weakerIfAdded),
+    allow: weakerIfAdded,
   },
   status: 'stable',
   untrusted: 'yes',
   retryField: 'retryPolicy',
+  check: ({ allow }) =>
+    allow.length > 0
+      ? []
+      : [
+          [
+            'allow',
+            "`allow` lists no servers; list those that clients may reach, or write `['*']` for every server on the ports 80 and 443, or `['*:*']` for every port",
+          ],
+        ],
   events: ['refused', ...compressionEvents],
 });

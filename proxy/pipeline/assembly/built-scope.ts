@@ -2,7 +2,7 @@
 
 import { eventSeries, meterSeries } from '#proxy/common/contract/filter-schema.ts';
 import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts';
-import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import type { OwnPaths, PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { pathId, sourceId, type SourcedText, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
@@ -40,7 +40,8 @@ export interface ScopeDeps extends BackgroundDeps {
   readonly outbound: Outbound;
   /** The folders that filters may serve files from. Null or absent = any folder. */
   readonly fileRoots?: readonly string[] | null;
-  readonly isShared?: boolean;
+  /** The proxy's own state folder. A unit adds the operator's paths. */
+  readonly ownPaths?: OwnPaths;
   readonly cache?: object;
   readonly consumers?: (unitName: string) => ConsumerDirectory;
   readonly waitUntil?: (work: Promise<void>) => void;
@@ -74,7 +75,7 @@ export class BuiltScope implements FilterScope {
   readonly random: () => number;
   readonly outbound: Outbound;
   readonly fileRoots: readonly string[] | null;
-  readonly isShared: boolean;
+  readonly ownPaths: OwnPaths;
   readonly id: string;
   tenant: string;
   private readonly upstreams: UpstreamsByPath;
@@ -105,7 +106,7 @@ export class BuiltScope implements FilterScope {
   private makeForwarder: ((settings: ForwarderSettings) => Forwarder | undefined) | null;
 
   constructor(
-    { name, kind, inside, retry, consumers }: FilterContent,
+    { name, kind, inside, retry, consumers, ownPaths }: FilterContent,
     values: FilterValues,
     { unit, deps, upstreams, former, formerLease, events }: ScopeContext,
   ) {
@@ -119,7 +120,10 @@ export class BuiltScope implements FilterScope {
     this.random = deps.random;
     this.outbound = inside === undefined ? deps.outbound : deps.outbound.within(inside);
     this.fileRoots = deps.fileRoots ?? null;
-    this.isShared = deps.isShared ?? false;
+    this.ownPaths =
+      ownPaths === undefined && deps.ownPaths !== undefined
+        ? deps.ownPaths
+        : { ...ownPaths, state: [...(ownPaths?.state ?? []), ...(deps.ownPaths?.state ?? [])] };
     this.makeForwarder = (settings) =>
       deps.forwarder?.(`forward/${this.id}`, { ...settings, retry }, inside !== undefined);
     this.startTimer = deps.timer;

@@ -21,16 +21,20 @@ interface Claim {
 
 export class Addresses implements AsyncDisposable {
   private readonly portOffset: number;
+  /** For listeners that name no address; `` = all addresses. */
+  private readonly defaultHost: string;
   /** By name of the listener's unit. */
   private readonly claims = new Map<string, Claim>();
 
-  constructor(portOffset: number) {
+  constructor(portOffset: number, defaultHost = '') {
     this.portOffset = portOffset;
+    this.defaultHost = defaultHost;
   }
 
   /** Where the unit binds, or why it cannot. Claims persist. One change shares one snapshot of `others`. */
   async claim(unit: Unit<'listener'>, others = new OtherListeners()): Promise<BindAddress | Rejection> {
-    const { address: host, port: configuredPort } = unit.content;
+    const { port: configuredPort } = unit.content;
+    const host = unit.content.address || this.defaultHost;
     const configured = configuredText(unit.content);
     const known = this.claims.get(unit.name);
     if (known?.configured === configured) return known.address;

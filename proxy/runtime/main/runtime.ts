@@ -55,6 +55,7 @@ export interface RuntimeSettings {
   /** `` = nothing is kept on disk. */
   readonly stateDir: string;
   readonly portOffset: number;
+  readonly address?: string;
   /** How long a removed listener keeps serving. Its address stays locked for that time. */
   readonly grace: number;
   /** Milliseconds until a listener that could not bind is tried again. Also the first pause after a failed `create`. */
@@ -181,7 +182,7 @@ class MainRuntime implements Runtime {
     this.settings = settings;
     this.deps = deps;
     this.fleet = new Fleet(deps);
-    this.addresses = new Addresses(settings.portOffset);
+    this.addresses = new Addresses(settings.portOffset, settings.address);
     this.memory = new SharedMemory(deps.series, deps.series.threadCount);
     this.totals = Array.from(this.memory.budgets, ([topic, table]) => new StoredTotals(topic, table, deps));
     this.pools = new PoolMonitor({

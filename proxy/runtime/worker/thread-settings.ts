@@ -48,8 +48,6 @@ export interface ThreadSettings extends AccessLogStart, Locality {
   readonly clusterNetworks?: readonly string[];
   /** Folders whose files may be served. Null allows all. */
   readonly fileRoots?: readonly string[] | null;
-  /** Whether users other than the owner of the process can write pipelines; see FilterScope. */
-  readonly isShared?: boolean;
   /** How long tunnels stay open after their route was removed. */
   readonly deadline?: number;
   /** Idle timeout of tunnels in milliseconds; 0 disables it. */

@@ -1,5 +1,6 @@
 // Connects the parts of a data thread to one data plane. ../start-thread.ts starts that plane, and those of the warm-up.
 
+import { resolve } from 'node:path';
 import { runContained } from '#proxy/common/process/clock.ts';
 import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
@@ -167,7 +168,7 @@ export function assemblePlane(
       nameEvent: (name, event, text) => answer({ type: 'event', series: name, event, name: text }),
       outbound: new Outbound(connectPolicy),
       fileRoots: start.fileRoots ?? null,
-      isShared: start.isShared ?? false,
+      ownPaths: { state: start.stateDir ? [resolve(start.stateDir)] : [] },
       warn: (fields, message) => log.warn(fields, message),
       log: (level, fields, message) => log[level](fields, message),
       openTable: (request) => tables.open(request),

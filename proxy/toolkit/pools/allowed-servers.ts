@@ -1,4 +1,4 @@
-// The servers that a forward proxy may connect to: `api.test`, `*.api.test:8443`, `10.0.0.0/8`, `[::1]:80`.
+// The servers that a forward proxy may connect to: `api.test`, `*.api.test:8443`, `10.0.0.0/8`, `[::1]:80`, `*:*`.
 
 import { isIP } from 'node:net';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
@@ -17,12 +17,12 @@ export function compileAllowed(entries: readonly string[]): Allowed | null {
 function testOf(entry: string): Allowed | null {
   const network = networkOf(entry);
   if (network !== null) return (host, port) => isIP(host) !== 0 && network.has(host) && usualPorts.includes(port);
-  const [, bracketed, plain = '', written] = /^(?:\[([^\]]+)\]|([^:/\s[\]@]+))(?::(\d{1,5}))?$/.exec(entry) ?? [];
+  const [, bracketed, plain = '', written] = /^(?:\[([^\]]+)\]|([^:/\s[\]@]+))(?::(\d{1,5}|\*))?$/.exec(entry) ?? [];
   const name = (bracketed ?? plain).toLowerCase().replace(/\.$/, '');
   const glob = name === '' || (bracketed !== undefined && isIP(name) !== 6) ? null : compileGlob(name);
-  const ports = written === undefined ? usualPorts : [Number(written)];
-  if (glob === null || ports.some((port) => port < 1 || port > 65_535)) return null;
-  return (host, port) => ports.includes(port) && glob(host.replace(/\.$/, ''));
+  const ports = written === undefined ? usualPorts : written === '*' ? null : [Number(written)];
+  if (glob === null || ports?.some((port) => port < 1 || port > 65_535)) return null;
+  return (host, port) => (ports?.includes(port) ?? true) && glob(host.replace(/\.$/, ''));
 }
 
 function networkOf(entry: string): CidrSet | null {

@@ -70,6 +70,8 @@ describe('npm start', () => {
       const answer = await fetch(`http://127.0.0.1:${each}/old/x`);
       expect([answer.status, ((await answer.json()) as { url: string }).url]).toEqual([200, '/old/x']);
     }
+    // On Linux, a port that listens on all addresses also answers at this one.
+    if (process.platform === 'linux') await expect(fetch(`http://127.0.0.2:${port}/old/x`)).rejects.toThrow();
     expect(all.join('\n')).toMatch(new RegExp(`curl -i http://127.0.0.1:${port + 10_000}/old`));
     const browser = await ConsoleClient.open(/^console: (.+)$/m.exec(all.join('\n'))?.[1] ?? '');
     expect(await browser.get('/api/figures', { id: 'all' })).toMatchObject({ requests: 2, coverage: { answered: 2 } });

@@ -36,7 +36,7 @@ beforeAll(async () => {
       route('/forward', 'forward'),
       route('/', 'usual'),
     ]),
-    pipeline('forward', [{ name: 'proxy', kind: 'SimpleHTTPProxy', compression: {} }]),
+    pipeline('forward', [{ name: 'proxy', kind: 'SimpleHTTPProxy', allow: ['*:*'], compression: {} }]),
     proxying('usual', originPort, {}, { compression: { minLength: 100 } }),
   );
   world = rest.use(await startWorld({ manifests: { 'web.yaml': web } }));

@@ -512,7 +512,7 @@ spec:
                               type: string
                               maxLength: 300
                               description: A host, a glob pattern or a network, with or without a port.
-                            description: 'Servers that `forward` may reach. Default: all servers; in a cluster the list is required.'
+                            description: Servers that `forward` may reach. That policy needs the list, and `*:*` allows every server.
                             x-kubernetes-list-type: atomic
                       filter:
                         type: object
@@ -1400,7 +1400,7 @@ spec:
                     type: string
                     maxLength: 300
                     description: A host, a glob pattern or a network, with or without a port.
-                  description: 'Servers that clients may reach. Without a port, 80 and 443 are allowed. Default: all servers; in a cluster the list is required.'
+                  description: Servers that clients may reach. Without a port, 80 and 443 are allowed. The list must not be empty, and `*:*` allows every server and port.
                   x-kubernetes-list-type: atomic
                 retryPolicy:
                   type: string

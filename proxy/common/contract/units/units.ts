@@ -290,6 +290,10 @@ const upstreamRetry = z.strictObject({
   reserve: z.number().int().min(1).optional(),
 });
 
+/** Absolute paths of what a gateway runs from: its file or folder of manifests, and its state folders and token file. */
+const ownPaths = z.strictObject({ manifests: z.string().optional(), state: strings });
+export type OwnPaths = z.infer<typeof ownPaths>;
+
 const pipelineFilter = z.strictObject({
   name: z.string(),
   kind: z.string(),
@@ -305,6 +309,8 @@ const pipelineFilter = z.strictObject({
   consumers: unitName.optional(),
   /** Hosts that may be inside the cluster when the filter makes its own requests. Absent = any. */
   inside: strings.optional(),
+  /** For a filter that serves files, and must not serve these. Absent in a cluster. */
+  ownPaths: ownPaths.optional().meta({ since: 28 }),
   /** For the requests of a forward proxy. */
   retry: upstreamRetry.optional(),
 });
