@@ -40,6 +40,8 @@ export interface PipelineRequest extends RequestHead {
   verifiedToken?: string | undefined;
   /** The filter that verified the token accepts several issuers, so no single claim of it identifies a user. */
   hasSeveralIssuers?: boolean | undefined;
+  /** The claims have passed a written condition on `email_verified`, so later rules on `email` do not judge that claim. */
+  isEmailAccepted?: boolean | undefined;
   /** The name of the user, once a filter has verified a password or an opaque token. */
   verifiedUser?: string | undefined;
   finalize?: UpstreamRequest['finalize'];

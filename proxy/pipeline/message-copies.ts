@@ -29,6 +29,7 @@ export function copyOfRequest(request: PipelineRequest): PipelineRequest {
     deadline,
     verifiedToken,
     hasSeveralIssuers: request.hasSeveralIssuers,
+    isEmailAccepted: request.isEmailAccepted,
     verifiedUser,
     finalize,
     host: request.host,

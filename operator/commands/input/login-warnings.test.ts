@@ -25,14 +25,6 @@ const login = (more: Mapping = {}) => ({
   ...discoveryAt('https://sso.corp.example'),
   ...more,
 });
-const withEndpoints = (scopes: string[]) =>
-  login({
-    discovery: undefined,
-    authorizationEndpoint: 'https://sso.corp.example/auth',
-    tokenEndpoint: 'https://sso.corp.example/token',
-    userinfoEndpoint: 'https://sso.corp.example/user',
-    scopes,
-  });
 const validator = (fields: Mapping, name = 'check') => ({ name, kind: 'Validator', ...fields });
 const claims = (fields: Mapping = { groups: { values: ['admins'] } }) => validator({ claims: fields }, 'claims');
 const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://app.example' }] }] };
@@ -115,9 +107,6 @@ describe('validate', () => {
     [/^warning .*no login can finish, .* a.test\/callback/, tools({ 'a.test/app': 'sso' }, pipeline('sso', [login()]))],
     [/^warning spec.filters.*no login can finish/, site([login()], { outer: [login()] })],
     [/^warning .*cookieDomain: .*protects notcorp.example,/, site([shared], { hosts: [...hosts, 'notcorp.example'] })],
-    [/^warning .*jwt.claims.email: .*email_verified/, site([token({ claims: email })])],
-    [/^warning .*claims.email: .*email_verified/, site([login(), claims(email)])],
-    [/^warning .*claims.email: .*email_verified/, site([withEndpoints(['openid', 'email']), claims(email)])],
     [
       /^warning .*\[1\].jwt.claims: .*groups only applies to bearer/,
       site([login({ bearer: 'token' }), token({ claims: admins })]),
@@ -192,14 +181,10 @@ describe('validate', () => {
       tools({ 'other.test/hooks': 'sso' }, pipeline('sso', [{ ...shared, publicPaths: [{ pathPrefix: '/hooks' }] }])),
     ],
     [
-      'an address that another rule has verified',
-      site([claims(email)], { outer: [login(), claims({ email_verified: { values: ['true'] } })] }),
-    ],
-    [
       'conditions on tokens that name the program, or that a rule repeats',
       site([token({ claims: { ...admins, azp: { values: ['ci'] } } }), login({ bearer: 'token' }), claims()]),
     ],
-    ['an address from a provider without OpenID Connect', site([withEndpoints(['user']), claims(email)])],
+    ['a rule on an address', site([login(), claims(email)])],
     ['one redirect URI for its host', site([login(fullUri)])],
     [
       'a subject with its issuer',

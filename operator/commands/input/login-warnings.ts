@@ -6,7 +6,6 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { checkLoginHosts } from './login-hosts.ts';
 import { filtersOf, type RouteFilter, routesOf, type Units } from './route-filters.ts';
 
-const verifiedEmail = "email_verified: { values: ['true'] }";
 /** These claims describe a token or its program, so a condition on them is not meant for people. */
 const programClaims: ReadonlySet<string> = new Set(['iss', 'aud', 'azp', 'appid', 'client_id', 'typ', 'token_use']);
 /** At Entra ID, a stranger can open a tenant, and can then give these claims any value. */
@@ -40,7 +39,6 @@ function checkRoute(filters: readonly RouteFilter[], isWhole: boolean): void {
     const verifiers = filters.slice(0, index).filter(({ verifiesClaims }) => verifiesClaims);
     const hasSeveralIssuers = verifiers.some((one) => one.hasSeveralIssuers);
     checkStrangers(filter, filters);
-    checkEmail(filter, verifiers, filters);
     if (filter.isBearer) checkBearer(filter, filters.slice(index + 1));
     if (judgedClaims.length > 0 && verifiers.length === 0 && isWhole)
       warn(
@@ -83,25 +81,12 @@ function mayJudgeUsers({ schema, usesConsumers }: RouteFilter): boolean {
   return usesConsumers || schema.regoField !== undefined || (schema.role === undefined && schema.identifies === true);
 }
 
-function describeOpenProvider({ host, hasTenants }: OpenProvider, { tokens, hasOwnClaimNames }: RouteFilter): string {
+function describeOpenProvider({ host, hasTenants }: OpenProvider, { tokens }: RouteFilter): string {
   if (hasTenants === true)
     return `the keys of ${host} sign the tokens of all tenants, and anybody can open a tenant; set \`issuer\` to the issuer of your tenant, or add a condition on \`tid\` to \`claims\``;
   if (tokens !== undefined)
     return `anybody can get a token from ${host}, also one for your audience, and no condition on a claim keeps strangers out; name your own accounts, as in \`claims: { ${ownerConditions[host] ?? 'sub: { values: [SUBJECT] }'} }\``;
-  return `anybody can get an account at ${host}, and this login admits every account; add a Validator with \`claims\` after it, such as \`claims: { email: { values: [ada@example.com] }${hasOwnClaimNames === true ? '' : `, ${verifiedEmail}`} }\``;
-}
-
-function checkEmail(rule: RouteFilter, verifiers: readonly RouteFilter[], all: readonly RouteFilter[]): void {
-  const judgesEmail = rule.judgedClaims?.includes('email') === true && verifiers.at(-1)?.hasOwnClaimNames !== true;
-  const field = judgesEmail ? 'claims' : rule.tokens?.conditions.find(({ claim }) => claim === 'email')?.field;
-  if (field === undefined) return;
-  // The conditions of the Validator that a login runs for tokens do not apply to sessions.
-  const required = all.flatMap(({ judgedClaims = [], tokens, isBearer }) =>
-    tokens === undefined || (isBearer && judgesEmail) ? judgedClaims : tokens.conditions.map(({ claim }) => claim),
-  );
-  if (required.includes('email_verified')) return;
-  const message = `many providers let users enter any address, and this rule also admits an unverified one; add \`${verifiedEmail}\`, or check \`sub\` or a group if your provider lacks that claim`;
-  rule.warn('SuspiciousValue', `${field}.email`, message);
+  return `anybody can get an account at ${host}, and this login admits every account; add a Validator with \`claims\` after it, such as \`claims: { email: { values: [ada@example.com] } }\``;
 }
 
 function checkBearer({ tokens, warn }: RouteFilter, later: readonly RouteFilter[]): void {

@@ -8,6 +8,12 @@ import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { groupOverage, isGroupOverage } from '#proxy/toolkit/credentials/entra-id.ts';
 import { claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import {
+  hasUnverifiedEmail,
+  judgesVerification,
+  needsVerifiedEmail,
+  unverifiedEmailReason,
+} from '#proxy/toolkit/credentials/jwt/unverified-email.ts';
 import { rejectWithPage } from '#proxy/toolkit/credentials/refusal-page.ts';
 import { type Check, Refusal } from './refusals.ts';
 import type { ValuesSpec } from './values-schema.ts';
@@ -19,6 +25,9 @@ export class ClaimsCheck implements Check {
   private readonly claimHeaders: ClaimHeaders;
   private readonly rules: readonly { readonly name: string; readonly test: ValueTest; readonly refusal: Refusal }[];
   private readonly unverified: Refusal;
+  /** Null unless a rule relies on the address. */
+  private readonly unverifiedEmail: Refusal | null;
+  private readonly judgesVerification: boolean;
   private readonly overage: Refusal;
   private readonly logOverage: (reason: string) => void;
 
@@ -32,13 +41,15 @@ export class ClaimsCheck implements Check {
       refusal: new Forbidden(scope, `the claim ${name} has no accepted value`),
     }));
     this.unverified = new Refusal(scope, 401, 'no earlier filter has verified any claims');
+    this.unverifiedEmail = needsVerifiedEmail(spec) ? new Forbidden(scope, `the token ${unverifiedEmailReason}`) : null;
+    this.judgesVerification = judgesVerification(spec);
     this.overage = new Forbidden(scope, groupOverage.reason);
     this.logOverage = scope.trouble('claims', groupOverage.message);
     // Fail closed: without rules, this check would admit every user.
     if (this.rules.length === 0) throw new Error('`claims` is empty');
   }
 
-  check(_request: PipelineRequest, ctx: RequestContext): Refusal | null {
+  check(request: PipelineRequest, ctx: RequestContext): Refusal | null {
     const { verifiedClaims: claims, login } = ctx;
     if (claims === null) {
       // Only a login of the same pipeline counts, so that a route cannot exempt a path from the rules of a GlobalFilter.
@@ -48,7 +59,12 @@ export class ClaimsCheck implements Check {
     }
     this.claimHeaders.logUser(ctx, claims);
     const unmet = this.rules.find(({ name, test }) => !claimValues(claims.values, name).some(test));
-    if (unmet === undefined || !isGroupOverage(claims.values, unmet.name)) return unmet?.refusal ?? null;
+    if (unmet === undefined) {
+      if (this.judgesVerification) request.isEmailAccepted = true;
+      const isJudged = this.unverifiedEmail === null || request.isEmailAccepted === true;
+      return !isJudged && hasUnverifiedEmail(claims.values) ? this.unverifiedEmail : null;
+    }
+    if (!isGroupOverage(claims.values, unmet.name)) return unmet.refusal;
     this.logOverage(groupOverage.reason);
     return this.overage;
   }

@@ -5,7 +5,8 @@ import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeli
 import { cookiesOf } from '#proxy/protocols/exchange/cookies.ts';
 import { dropOtherSpellings, keepCookie } from '#proxy/protocols/exchange/copies.ts';
 import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
-import { encodedPayload } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import { claimsOfVerified, encodedPayload } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import { hasUnverifiedEmail, judgesVerification } from '#proxy/toolkit/credentials/jwt/unverified-email.ts';
 import { packetSlot } from '#proxy/pipeline/packet.ts';
 import { credentialsOf, headerValueOf } from './credentials.ts';
 import { hasSeveralIssuers, type JwtSpec, type TokenSpec } from './jwt-schema.ts';
@@ -27,6 +28,7 @@ class Tokens {
    * users. Null unless the filter has several issuers.
    */
   private readonly ambiguousName: Refusal | null;
+  private readonly judgesVerification: boolean;
   private readonly scope: FilterScope;
   private readonly claimHeaders: ClaimHeaders;
   private readonly refusals = new Map<TokenFault, Refusal>();
@@ -37,6 +39,7 @@ class Tokens {
       ? tokenRefusal(scope, '`usernameClaim` cannot name a user, because the filter accepts several issuers')
       : null;
     this.missing = tokenRefusal(scope, 'the request has no token', false);
+    this.judgesVerification = judgesVerification(spec.claims);
     this.scope = scope;
     this.claimHeaders = claimHeaders;
     const [needed] = scopeClaims.flatMap((name) => spec.claims[name]?.values ?? []);
@@ -52,7 +55,10 @@ class Tokens {
     if (token === null || token === '') return this.missing;
     const verdict = (checked: ValidToken | TokenFault): Refusal | null => {
       if (typeof checked === 'string') return this.refusalOf(checked);
-      if (this.ambiguousName !== null && ctx.get(packetSlot)?.isNamedByClaim === true) return this.ambiguousName;
+      const packet = ctx.get(packetSlot);
+      const nameRefusal = packet?.isNamedByClaim === true ? this.refusalOfName(packet.username, token) : null;
+      if (nameRefusal !== null) return nameRefusal;
+      if (this.judgesVerification) request.isEmailAccepted = true;
       request.verifiedToken = token;
       request.hasSeveralIssuers = this.ambiguousName !== null;
       const refusal = accept(checked);
@@ -61,6 +67,13 @@ class Tokens {
     };
     const checked = this.validate(token);
     return checked instanceof Promise ? checked.then(verdict) : verdict(checked);
+  }
+
+  /** For an MQTT client whose user name is a claim of `token`. */
+  private refusalOfName(username: string, token: string): Refusal | null {
+    if (this.ambiguousName !== null || this.judgesVerification) return this.ambiguousName;
+    const claims = claimsOfVerified(token);
+    return claims['email'] === username && hasUnverifiedEmail(claims) ? this.refusalOf('email') : null;
   }
 
   refusalOf(fault: TokenFault): Refusal {

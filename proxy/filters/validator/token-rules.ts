@@ -14,6 +14,11 @@ import {
   jwtFaults,
   unverifiedClaimsOf,
 } from '#proxy/toolkit/credentials/jwt/token.ts';
+import {
+  hasUnverifiedEmail,
+  needsVerifiedEmail,
+  unverifiedEmailReason,
+} from '#proxy/toolkit/credentials/jwt/unverified-email.ts';
 import { issuersOf, type TokenSpec } from './jwt-schema.ts';
 import { type KeySource, keySource } from './key-source.ts';
 import { compileValues, type ValueTest } from './values.ts';
@@ -31,6 +36,7 @@ export const tokenFaults = {
   audience: 'is for another audience',
   claims: 'lacks a required claim',
   groups: `lacks a required claim: ${groupOverage.reason}`,
+  email: unverifiedEmailReason,
   scope: 'lacks a required scope',
   unavailable: 'cannot be checked: its key could not be fetched from `jwksUrl`',
 } as const;
@@ -73,6 +79,7 @@ class TokenRules {
   private readonly issuer: string;
   private readonly audiences: readonly string[];
   private readonly claims: readonly (readonly [name: string, test: ValueTest])[];
+  private readonly needsVerifiedEmail: boolean;
   private readonly scopes: readonly string[];
   private readonly tolerance: number;
   private readonly logOverage: (reason: string) => void;
@@ -82,6 +89,7 @@ class TokenRules {
     this.issuer = spec.issuer ?? '';
     this.audiences = spec.audiences;
     this.claims = Object.entries(spec.claims).map(([name, values]) => [name, compileValues(values)]);
+    this.needsVerifiedEmail = needsVerifiedEmail(spec.claims);
     this.scopes = spec.scopes ?? [];
     this.tolerance = durationMs(spec.clockTolerance) / 1000;
     this.logOverage = scope.trouble(`${path}.claims`, groupOverage.message);
@@ -124,6 +132,7 @@ class TokenRules {
     const isForUs =
       this.audiences.length === 0 || claimValues(claims, 'aud').some((each) => this.audiences.includes(each));
     if (!isForUs) return 'audience';
+    if (this.needsVerifiedEmail && hasUnverifiedEmail(claims)) return 'email';
     const unmet = this.claims.filter(([name, test]) => !claimValues(claims, name).some(test));
     const isGranted = (scope: string): boolean => scopeClaims.some((name) => claimValues(claims, name).includes(scope));
     if (unmet.length === 0 && this.scopes.every(isGranted)) return null;

@@ -4,6 +4,7 @@
 import { byRank, type Consumer, type ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { claimsOfVerified, claimValues } from '../credentials/jwt/claims.ts';
+import { hasUnverifiedEmail } from '../credentials/jwt/unverified-email.ts';
 import { type ConsumerRefusal, refusals } from './refusals.ts';
 import type { ConsumerSelector } from './schema.ts';
 import { isSelected } from './selection.ts';
@@ -17,14 +18,16 @@ export function consumerWithKey(directory: ConsumerDirectory, key: string): Cons
 /** Finds the consumer by a token or user that an earlier filter verified. Undefined if nothing has been verified. */
 export function consumerWithIdentity(
   directories: readonly ConsumerDirectory[],
-  { verifiedToken, verifiedUser, hasSeveralIssuers }: PipelineRequest,
+  { verifiedToken, verifiedUser, hasSeveralIssuers, isEmailAccepted }: PipelineRequest,
   claim: string,
 ): Consumer | ConsumerRefusal | undefined {
   if (verifiedToken === undefined && verifiedUser === undefined) return undefined;
   // Identities do not include the issuer, so one issuer's token could otherwise pose as a consumer of another issuer.
   if (hasSeveralIssuers === true) return refusals.unlisted;
-  const identities =
-    verifiedToken === undefined ? [verifiedUser ?? ''] : claimValues(claimsOfVerified(verifiedToken), claim);
+  const claims = verifiedToken === undefined ? null : claimsOfVerified(verifiedToken);
+  if (claims !== null && claim === 'email' && isEmailAccepted !== true && hasUnverifiedEmail(claims))
+    return refusals.unlisted;
+  const identities = claims === null ? [verifiedUser ?? ''] : claimValues(claims, claim);
   for (const { byIdentity } of directories) {
     const [first] = identities.flatMap((identity) => byIdentity.get(identity) ?? []).toSorted(byRank);
     if (first !== undefined) return first.consumer;
