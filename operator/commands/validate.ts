@@ -12,7 +12,6 @@ import { whyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import { withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { easegressNotes, fromEasegress } from './from-easegress.ts';
-import { consumerWarnings } from './input/consumer-warnings.ts';
 import { lateFailureNotes } from './input/late-failures.ts';
 import { loginWarnings } from './input/login-warnings.ts';
 import { folderGatewayNotes } from './input/folder-gateways.ts';
@@ -27,7 +26,7 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   const input = withAssumedObjects(assumingChart(await readInput(asked, terminal)));
   const { skipped = [] } = input;
   const checked = checkRepository(input, terminal.now);
-  const ofRoutes = [...loginWarnings(checked.units), ...consumerWarnings(checked.units, checked.findings)];
+  const ofRoutes = loginWarnings(checked.units);
   const found = [...checked.findings, ...placed(ofRoutes, input), ...variantErrors(input)];
   const { findings, assumed } = withoutAssumed(found, input);
   const errors = findings.filter(({ severity }) => severity === 'error').length;

@@ -5,7 +5,7 @@
 import { unitsPerDollar } from '#proxy/common/contract/reports/budgets.ts';
 import type { Consumer } from '#proxy/pipeline/consumer-directory.ts';
 import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
-import { openBudgetTable, PlanLimits } from '#proxy/toolkit/consumers/plan-limits.ts';
+import { openBudgetTable, PlanLimits, usageSlot } from '#proxy/toolkit/consumers/plan-limits.ts';
 import { refusals } from '#proxy/toolkit/consumers/refusals.ts';
 import type { BudgetTable, Settle } from '#proxy/limits/usage/budget-table.ts';
 import { toApiError } from './consumers.ts';
@@ -21,6 +21,13 @@ interface PlannedCall {
   readonly requestedModel: string;
   /** The estimated input, and the most output that the request allows. */
   readonly estimate: Tokens;
+}
+
+interface Payer {
+  readonly consumer: Consumer;
+  /** Null if there is no plan left to apply. */
+  readonly plans: PlanLimits | null;
+  readonly table: BudgetTable;
 }
 
 export interface BudgetReservation {
@@ -66,13 +73,33 @@ export class Budgets {
     this.plans = consumerSelector === undefined ? null : new PlanLimits(scope, true);
   }
 
-  /** Reserves the call's estimate, or returns the error for the client. Consumers without a budget are counted too. */
-  reserve(ctx: RequestContext, consumer: Consumer, call: PlannedCall): BudgetReservation | ApiError | null {
+  /** Reserves the call's estimate for each consumer, or returns the error for the client. */
+  reserve(ctx: RequestContext, consumers: readonly Consumer[], call: PlannedCall): BudgetReservation | ApiError {
+    const made: BudgetReservation[] = [];
+    for (const [index, consumer] of consumers.entries()) {
+      const isListed = consumer.directory.owner === this.controller;
+      // An earlier filter has applied the plan of any Consumer that the controller has not selected itself.
+      const plans = isListed || index > 0 ? null : this.plans;
+      const table = isListed ? this.listed : (plans?.budgets ?? ctx.get(usageSlot));
+      if (table === null) throw new Error(`there are no counters for the consumer ${consumer.content.name}`);
+      const outcome = this.reserveFor(ctx, { consumer, plans, table }, call);
+      if (outcome instanceof ApiError) {
+        for (const one of made) one.settle([]);
+        return outcome;
+      }
+      made.push(outcome);
+    }
+    return {
+      refusalOf: (target, model) => made.map((one) => one.refusalOf(target, model)).find(Boolean) ?? null,
+      settle: (charges) => made.forEach((one) => one.settle(charges)),
+    };
+  }
+
+  /** Consumers without a budget are counted too. */
+  private reserveFor(ctx: RequestContext, payer: Payer, call: PlannedCall): BudgetReservation | ApiError {
+    const { consumer, plans, table } = payer;
     const { requestedModel, estimate } = call;
     const { usd } = consumer.content;
-    const plans = consumer.directory.owner === this.controller ? null : this.plans;
-    const table = plans?.budgets ?? this.listed;
-    if (table === null) return null;
     const costs = usd === undefined ? [] : call.targets.map((target) => this.costOf(target, requestedModel, estimate));
     const priced = call.targets.filter((_, index) => costs[index] !== null);
     if (priced.length === 0) {

@@ -1,5 +1,5 @@
 // Authenticates the caller of the AI gateway as an entry of the controller's `consumers`, or as a Consumer object that
-// its `consumerSelector` matches.
+// its `consumerSelector` matches. The limits of a Consumer that an earlier filter has admitted apply too.
 
 import { budgetLimits, keyDigest } from '#proxy/common/contract/units/consumers-unit.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -30,10 +30,17 @@ export class Consumers {
     this.directories = [listedConsumers(spec, scope), this.shared].filter((directory) => directory !== null);
   }
 
-  /** Null if everyone may call. Throws ApiError. */
-  identify(ctx: RequestContext, request: PipelineRequest): Consumer | null {
-    if (this.directories.length === 0) return null;
+  /**
+   * All whose limits apply to the call, beginning with the one that it is recorded for. Empty if everyone may call, and no
+   * earlier filter has admitted a Consumer. Throws ApiError.
+   */
+  identify(ctx: RequestContext, request: PipelineRequest): Consumer[] {
     const admitted = ctx.get(consumerSlot);
+    const own = this.directories.length === 0 ? null : this.authenticate(ctx, request, admitted);
+    return [...new Set([own, admitted])].filter((consumer) => consumer !== null);
+  }
+
+  private authenticate(ctx: RequestContext, request: PipelineRequest, admitted: Consumer | null): Consumer {
     const found = admitted?.directory === this.shared ? admitted : this.find(request);
     if (!(found instanceof Consumer)) throw found ? toApiError(found) : invalidKey;
     if (found.directory !== this.shared) return found;
@@ -79,6 +86,6 @@ export function toApiError({ status, code, message, retryAfterMs }: ConsumerRefu
   return new ApiError(status, code, message, { retryAfterMs });
 }
 
-export function mayUse(consumer: Consumer | null, model: string): boolean {
-  return consumer?.content.models?.some((pattern) => matchesModel(pattern, model)) ?? true;
+export function mayUse(consumers: readonly Consumer[], model: string): boolean {
+  return consumers.every(({ content }) => content.models?.some((pattern) => matchesModel(pattern, model)) ?? true);
 }

@@ -6,6 +6,7 @@ import type { PlanContent } from '#proxy/common/contract/units/consumers-unit.ts
 import { type Consumer, consumerSlot } from '#proxy/pipeline/consumer-directory.ts';
 import { privateCounters } from '#proxy/common/process/counter-lease.ts';
 import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
+import { requestSlot } from '#proxy/pipeline/slot.ts';
 import { type BudgetRefusal, BudgetTable } from '#proxy/limits/usage/budget-table.ts';
 import {
   FleetCounterTable,
@@ -39,6 +40,9 @@ interface Plan {
   readonly windows: Partial<Record<Period['name'], Window>>;
 }
 
+/** The counters of the Consumer in `consumerSlot`, for a later filter that charges its budget. */
+export const usageSlot = requestSlot<BudgetTable | null>(null);
+
 const unlimited: Plan = { quota: {}, rate: null, windows: {} };
 const dayMs = 86_400_000;
 
@@ -61,6 +65,7 @@ export class PlanLimits {
 
   /** Null if the request is admitted. It is counted once, however many filters and routes admit it. */
   admit(ctx: RequestContext, consumer: Consumer): ConsumerRefusal | null {
+    ctx.set(usageSlot, this.budgets);
     if (ctx.sideEffects?.countedConsumers.has(consumer) === true) ctx.set(consumerSlot, consumer);
     if (ctx.get(consumerSlot) === consumer) return null;
     const plan = this.planOf(consumer);

@@ -14,7 +14,6 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { notFound, hasErrors } from '#operator/compile/tenancy/references.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
-import { aiControllers, ignoredLimits, ignoringControllerCell } from './ignored-limits.ts';
 import { planContentOf, rankOf, recordCell } from './records.ts';
 
 /** The limit per namespace. A Consumer has up to four usage totals, so one namespace cannot fill the leader's ledger. */
@@ -157,8 +156,6 @@ const consumerCell: CellKind<Output> = {
           : notFound(`Plan/${namespace}/${planName}`, { effect });
       diagnostics.push(diagnostic('PlanNotFound', origin, 'spec.plan', fault));
     }
-    const controller = (tokens ?? content.models) === undefined ? '' : read.get(ignoringControllerCell, namespace);
-    if (controller !== '') diagnostics.push(...ignoredLimits(content, namespace, controller));
     const facts: ConsumerFacts = { plan: planName, requests: plan ? planContentOf(plan).quota : {}, tokens, usd };
     return { units: [], diagnostics, facts };
   },
@@ -178,7 +175,6 @@ export const compileConsumers: CompileHooks = {
     const { namespace, name } = object;
     if (object.kind === 'Plan')
       add(plans, { key: namespace, member: name, value: { content: planContentOf(object), source } });
-    if (object.kind === 'AIGatewayController') add(aiControllers, { key: namespace, member: name, value: name });
     if (object.kind !== 'Consumer') return;
     const member = rankOf(object);
     add(ranked, { key: namespace, member, value: name });

@@ -7,13 +7,6 @@ export const apiDiagnostics = {
     cause: 'Requests with that key count for the oldest Consumer, or for the first that a controller lists.',
     remedy: 'Give each consumer a key of its own.',
   },
-  ConsumerLimitIgnored: {
-    severity: 'warning',
-    title: "A Consumer's limit has no effect",
-    cause:
-      'Only an AIGatewayController with `consumerSelector` applies `budget` and `models`. A ConsumerAuth does not.',
-    remedy: "Select the Consumer in `consumerSelector` of a controller in the Consumer's namespace.",
-  },
   ModelNotPriced: {
     severity: 'warning',
     title: 'A target has no price',

@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { consumer } from '#test/support/fixtures/consumers.ts';
-import { manifest, object, pipeline, route } from '#test/support/fixtures/manifests.ts';
+import { manifest, object, pipeline } from '#test/support/fixtures/manifests.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
-import { validate } from '../validate.ts';
+import { validate } from '#operator/commands/validate.ts';
 
 const providers = [
   { name: 'own', providerType: 'ollama' },
@@ -72,52 +72,5 @@ describe('a missing price', () => {
       pipeline('ai', [{ ...gateway, providerName }]),
     ];
     expect(await pathsOf('ModelNotPriced', objects)).toEqual(expected);
-  });
-});
-
-describe("a Consumer's limits", () => {
-  const both = ['spec.budget', 'spec.models'];
-  const shop = consumer('shop', { budget, models: ['chat'] });
-  const auth = { name: 'auth', kind: 'ConsumerAuth' };
-  const ai = pipeline('ai', [gateway]);
-  const outer = (more = {}) => object('GlobalFilter', 'outer', { beforePipeline: { filters: [auth] }, ...more });
-  const web = object('HTTPServer', 'web', { port: 80, globalFilter: 'outer', rules: [{ paths: [route('/', 'ai')] }] });
-  const backend = { resource: { apiGroup: 'easegress.megaease.com', kind: 'Pipeline', name: 'ai' } };
-  const ingress = (annotations = {}) => ({
-    apiVersion: 'networking.k8s.io/v1',
-    kind: 'Ingress',
-    metadata: { name: 'web', annotations },
-    spec: { ingressClassName: 'easegress', rules: [{ http: { paths: [{ path: '/', pathType: 'Prefix', backend }] } }] },
-  });
-  const selecting = controller({ consumerSelector: {} }, 'other');
-  const ignored = (...objects: Mapping[]) => pathsOf('ConsumerLimitIgnored', objects);
-
-  it.each<[string, Mapping[]]>([
-    ['the same Pipeline', [pipeline('ai', [auth, gateway])]],
-    ["an HTTPServer's GlobalFilter", [ai, web, outer()]],
-    [
-      "an Ingress's annotation",
-      [ai, pipeline('auth', [auth]), ingress({ 'easegress.ingress.kubernetes.io/filters': 'Pipeline/auth' })],
-    ],
-    [
-      'an attached GlobalFilter',
-      [ai, ingress(), outer({ targetRefs: [{ group: 'networking.k8s.io', kind: 'IngressClass', name: 'easegress' }] })],
-    ],
-  ])('need the selector behind a ConsumerAuth in %s', async (_, objects) => {
-    expect(await ignored(shop, controller(), ...objects)).toEqual(both);
-    expect(await ignored(shop, controller(), selecting, ...objects)).toEqual(both);
-    expect(await ignored(shop, controller({ consumerSelector: {} }), ...objects)).toEqual([]);
-    expect(await ignored(consumer('shop', { budget: {}, models: ['*'] }), controller(), ...objects)).toEqual([]);
-  });
-
-  it('get a warning without a route only if no controller could apply them', async () => {
-    expect([await ignored(shop, controller()), await ignored(shop)]).toEqual([both, []]);
-  });
-
-  it.each<[string, Mapping[]]>([
-    ['guards another route', [ai, pipeline('api', [auth])]],
-    ['admits other Consumers', [pipeline('ai', [{ ...auth, consumerSelector: { plans: ['staff'] } }, gateway])]],
-  ])('get no warning if the ConsumerAuth %s', async (_, objects) => {
-    expect(await ignored(shop, controller(), selecting, ...objects)).toEqual([]);
   });
 });
