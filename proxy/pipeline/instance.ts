@@ -65,6 +65,7 @@ export interface PipelineParts {
   readonly outlook?: Outlook;
   readonly maxBodySize?: number;
   readonly userHeaders?: UserHeaders;
+  readonly identifiesClients?: boolean;
 }
 
 /** A former version of an upstream, which stays usable until release(). */
@@ -90,6 +91,8 @@ export class PipelineInstance implements RunningFlow {
   /** Tells the logins of earlier pipelines whether this one checks claims. */
   readonly outlook: Outlook;
   readonly userHeaders: UserHeaders;
+  /** As the Connect pipeline of an MQTT broker, it may prove who a client is. */
+  readonly identifiesClients: boolean;
   readonly caches: boolean;
   readonly edge: Edge | null;
   readonly reroutes: boolean;
@@ -111,6 +114,7 @@ export class PipelineInstance implements RunningFlow {
     this.identifyingFilters = parts.identifyingFilters ?? 0;
     this.outlook = parts.outlook ?? meets.opening;
     this.userHeaders = parts.userHeaders ?? noUserHeaders;
+    this.identifiesClients = parts.identifiesClients ?? false;
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
     this.edge = parts.filters.map(({ instance }) => instance.edge).reduce(prevailingEdge, null);
     this.reroutes = parts.filters.some(({ instance }) => instance.reroutes === true);

@@ -5,6 +5,7 @@
 import { declaredBodyLimit } from '#proxy/common/contract/filter-schema.ts';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { type FilterLookup, outlookOf } from '#proxy/common/contract/logins/later-rules.ts';
+import { identifiesClients } from '#proxy/common/contract/logins/packet-identity.ts';
 import { nodeIds } from '#proxy/common/contract/units/flow.ts';
 import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
 import { PipelineBuildError } from './assembly/build-error.ts';
@@ -57,6 +58,7 @@ export function preparePipeline(
         .length,
       outlook: outlookOf(flow, filterOf),
       maxBodySize: declaredBodyLimit(schemas.values()),
+      identifiesClients: identifiesClients(flow, filterOf),
       userHeaders: userHeadersOf(flow, filterOf),
       nodes: buildNodes(flow, { wholeFlow: flow, schemas, filterOf, held, timer: deps.timer, pipeline, ...steps }),
       // The copy has no spare capacity.

@@ -145,6 +145,8 @@ interface ConnectRequest {
  */
 export interface PacketHooks {
   readonly connect?: (client: Client, request: ConnectRequest) => Answer;
+  /** True while `connect` checks no identity, as with a mere ban list. Passing it then does not admit a client. */
+  readonly provesNothing?: () => boolean;
   /** Also called for a will when it is due, with `will` set. */
   readonly publish?: (client: Client, publication: Publication, will: boolean) => Answer;
   /** Called for each filter of the packet, as the client wrote it, including `$share/group/`. */

@@ -40,6 +40,8 @@ export function packetHooks(slots: PacketSlots, warn?: Warn, observer?: RequestO
     ...(connect && {
       connect: (client, { password, will, isNamedByClaim }) =>
         connect.run(client, { type: 'Connect', password, topic: will?.topic, isNamedByClaim }),
+      // A missing pipeline refuses the client itself, with a code that makes it try again.
+      provesNothing: () => slots.Connect?.current?.identifiesClients === false,
     }),
     ...(publish && {
       publish: (client, message, isWill) =>

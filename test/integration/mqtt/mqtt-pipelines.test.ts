@@ -164,6 +164,30 @@ describe('pipelines for packets', () => {
     await expect(connect({ port: named, password })).rejects.toMatchObject({ code: 0x86 });
   });
 
+  const bans = { name: 'bans', kind: 'ConnectControl', bannedClients: ['stolen'] };
+  const limit = {
+    name: 'limit',
+    kind: 'RateLimiter',
+    policies: [{ name: 'many', limitForPeriod: 1000 }],
+    urls: [{ url: { prefix: '/' }, policyRef: 'many' }],
+  };
+  const ownRule = { name: 'rule', kind: 'ResultBuilder', template: '{{ if not .data.mqtt.username }}result0{{ end }}' };
+
+  it.each([
+    { title: 'a ban list and a limit', filters: [bans, limit], anonymous: false, admits: false },
+    { title: 'a ban list on an open broker', filters: [bans], anonymous: true, admits: true },
+    { title: "a ban list and the owner's own rule", filters: [bans, ownRule], anonymous: false, admits: true },
+  ])('with $title admit a client without credentials: $admits', async ({ filters, anonymous, admits }) => {
+    const port = await reservePort();
+    const spec = { address: '127.0.0.1', port, anonymous, rules: rules({ Connect: `p${port}`, Publish: 'messages' }) };
+    await world.write(`${port}.yaml`, manifest(object('MQTTProxy', `m${port}`, spec), pipeline(`p${port}`, filters)));
+    const outcome = await connect({ port }).catch((error: unknown) => error);
+    expect(outcome).toMatchObject(admits ? { connected: true } : { code: 0x87 });
+    expect(world.findings(`MQTTProxy m${port}`)).toEqual(
+      admits ? [] : ['MQTTClientsUnidentified spec.rules[0].pipeline'],
+    );
+  });
+
   it('restrict subscriptions with the example from the manual', async () => {
     const client = await connect();
     await client.subscribeAsync('$share/all/devices/ada/+');

@@ -1,8 +1,11 @@
-// Reads the password file and the ACL file of an MQTTProxy, and reports their faults.
+// Reads the password file and the ACL file of an MQTTProxy, and reports their faults and what leaves clients unidentified.
 
 import { optionalText } from '#operator/compile/pipelines/values.ts';
+import { knownFilters } from '#operator/compile/pipelines/flow-walk.ts';
+import { pipelineCell } from '#operator/compile/pipelines/pipelines.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { identifiesClients } from '#proxy/common/contract/logins/packet-identity.ts';
 import { type AclFile, type LineFault, readAclFile, readPasswordFile } from '#proxy/common/contract/mosquitto-files.ts';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -39,7 +42,15 @@ export function accessFiles(
   const acl = readAclFile(files.aclFile ?? '');
   const fault = describe(acl.faults);
   if (fault !== null) found.push(diagnostic('MQTTAclInvalid', origin, 'spec.aclFile', fault));
-  if (namesUsers(acl) && !verifiesNames(spec)) {
+  const connect = spec.rules.findIndex(({ when }) => when.packetType === 'Connect');
+  const pipeline = spec.rules[connect]?.pipeline;
+  const isIdentified =
+    spec.passwordFile !== undefined || (pipeline !== undefined && mayIdentify(read, origin, pipeline));
+  if (pipeline !== undefined && !isIdentified && !spec.anonymous && spec.clientCa === '') {
+    const message = `Pipeline ${pipeline} checks no identity, so every client is refused; add a Validator or an MQTTClientAuth to it, or admit everybody who is not banned with \`anonymous: true\``;
+    found.push(diagnostic('MQTTClientsUnidentified', origin, `spec.rules[${connect}].pipeline`, message));
+  }
+  if (namesUsers(acl) && !isIdentified && (spec.usernameFromCertificate !== true || spec.anonymous)) {
     const message =
       'the ACL grants topics by user name, but any client can claim any name; set `passwordFile`, or `usernameFromCertificate` without `anonymous`';
     found.push(diagnostic('MQTTUsersUnverified', origin, 'spec.aclFile', message));
@@ -56,7 +67,10 @@ function namesUsers({ users, patterns }: AclFile): boolean {
   return [...users.keys()].some((name) => name !== undefined) || patterns.some(({ filter }) => filter.includes('%u'));
 }
 
-function verifiesNames({ passwordFile, usernameFromCertificate, anonymous, rules }: MqttProxySpec): boolean {
-  const hasPipeline = rules.some(({ when }) => when.packetType === 'Connect');
-  return passwordFile !== undefined || hasPipeline || (usernameFromCertificate === true && !anonymous);
+/** A missing or invalid pipeline has its own finding. */
+function mayIdentify(read: Reader, { namespace }: Origin, pipeline: string): boolean {
+  const unit = read.get(pipelineCell, `Pipeline/${namespace}/${pipeline}`).units[0]?.unit;
+  if (unit?.kind !== 'pipeline') return true;
+  const filters = knownFilters(unit.content);
+  return identifiesClients(unit.content.flow, (name) => filters.get(name));
 }

@@ -21,6 +21,15 @@ export const mqttDiagnostics = {
     remedy:
       'Set `passwordFile`, add a rule with a pipeline for `Connect`, or require client certificates with `caCertBase64`.',
   },
+  MQTTClientsUnidentified: {
+    severity: 'error',
+    isTransient: true,
+    title: 'Connect pipeline identifies nobody',
+    cause:
+      'The Connect pipeline of an MQTTProxy only bans or limits clients, and there is no password file or client CA. Clients choose their own IDs, so the broker refuses all of them.',
+    remedy:
+      'Add a Validator or an MQTTClientAuth to the pipeline, or set `passwordFile` or `caCertBase64`. To admit everybody who is not banned, set `anonymous: true`.',
+  },
   MQTTAclInvalid: {
     severity: 'error',
     isTransient: false,

@@ -39,7 +39,7 @@ export interface Login {
   readonly hash: string | undefined;
   /** True if the user name comes from the client's certificate. */
   readonly isCertified: boolean;
-  /** True if the client has a verified certificate or passes a Connect pipeline, and so does not need `anonymous`. */
+  /** True if the client has a verified certificate or passes a Connect pipeline that checks its identity, and so does not need `anonymous`. */
   readonly isVouchedFor: boolean;
 }
 
@@ -70,7 +70,7 @@ export async function admit(
     );
   }
   const isNamedByClaim = certified === undefined && broker.settings.usernameClaim !== undefined;
-  const isVouchedFor = broker.hooks.connect !== undefined || peer.certificate !== undefined;
+  const isVouchedFor = identifiesClients(broker.hooks) || peer.certificate !== undefined;
   let login: Login = { username, hash: undefined, isCertified: certified !== undefined, isVouchedFor };
   const { password, cleanStart, will } = connect;
   if (broker.settings.passwords && username !== undefined && !login.isCertified) {
@@ -137,8 +137,10 @@ export function revocationOf(login: Login, { settings, hooks }: BrokerContext): 
   const { passwords, anonymous, usernameFromCertificate } = settings;
   if (passwords === undefined) {
     // A user of a former password file stays if a Connect pipeline has replaced that file.
-    if (anonymous || isVouchedFor || (hash !== undefined && hooks.connect)) return null;
-    return atOnce('The MQTTProxy has no password file, Connect pipeline or client CA, and anonymous is not true.');
+    if (anonymous || isVouchedFor || (hash !== undefined && identifiesClients(hooks))) return null;
+    return atOnce(
+      'No password file, Connect pipeline or certificate identifies the client, and anonymous is not true.',
+    );
   }
   if (isCertified && usernameFromCertificate) return null;
   if (username === undefined) return anonymous ? null : atOnce('A user name and a password are required.');
@@ -146,6 +148,10 @@ export function revocationOf(login: Login, { settings, hooks }: BrokerContext): 
   if (hash === undefined || current === undefined) return atOnce('The password file no longer admits the client.');
   // A new salt also changes the hash. The broker keeps no passwords, so it cannot tell that from a new password.
   return current === hash ? null : { reason: "The hash of the user's password has changed.", ends: 'spread' };
+}
+
+function identifiesClients({ connect, provesNothing }: BrokerContext['hooks']): boolean {
+  return connect !== undefined && provesNothing?.() !== true;
 }
 
 function atOnce(reason: string): Revocation {
