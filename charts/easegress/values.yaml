@@ -195,8 +195,9 @@ gatewayAPI:
     annotations: {}
     # Labels of the Services.
     labels: {}
-    # Cluster or Local. Local preserves client addresses and sends no traffic to nodes without a proxy.
-    externalTrafficPolicy: Cluster
+    # Local or Cluster. Local preserves client addresses and sends no traffic to nodes without a proxy. With Cluster,
+    # clients appear with the address of a node. Default: Local for a LoadBalancer, else Cluster.
+    externalTrafficPolicy: ''
     # Load balancer implementation to use. Default: the cluster's.
     loadBalancerClass: ''
     # CIDRs that the load balancers accept. Empty: all.
@@ -494,8 +495,9 @@ proxy:
     annotations: {}
     # Labels of the Service.
     labels: {}
-    # Cluster or Local. Local preserves client addresses and sends no traffic to nodes without a proxy.
-    externalTrafficPolicy: Cluster
+    # Local or Cluster. Local preserves client addresses and sends no traffic to nodes without a proxy. With Cluster,
+    # clients appear with the address of a node. Default: Local for a LoadBalancer, else Cluster.
+    externalTrafficPolicy: ''
     # Cluster or Local, for clients inside the cluster.
     internalTrafficPolicy: Cluster
     # None or ClientIP. ClientIP keeps each client on one proxy.

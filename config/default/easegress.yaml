@@ -380,7 +380,7 @@ spec:
       protocol: TCP
   internalTrafficPolicy: Cluster
   sessionAffinity: None
-  externalTrafficPolicy: Cluster
+  externalTrafficPolicy: Local
 ---
 # Source: easegress/templates/operator/deployment.yaml
 apiVersion: apps/v1

@@ -7,6 +7,3 @@ operator:
   affinity: { nodeAffinity: {} }
 proxy:
   affinity: { nodeAffinity: {} }
-  service:
-    # Preserves client addresses.
-    externalTrafficPolicy: Local

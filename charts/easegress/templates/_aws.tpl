@@ -20,7 +20,7 @@ however, a node forwards each connection from its own private address, and the h
 {{- $attributes := get $aws "target-group-attributes" | nospace -}}
 {{- $sendsHeader := or (pick $aws "proxy-protocol" "proxy-protocol-per-target-group") (contains "proxy_protocol_v2.enabled=true" $attributes) -}}
 {{- $preserves := and (contains "preserve_client_ip.enabled=true" $attributes) (not (toJson $aws | contains "preserve_client_ip.enabled=false")) -}}
-{{- $isDirect := or (eq (get $aws "nlb-target-type") "ip") (eq $proxy.service.externalTrafficPolicy "Local") -}}
+{{- $isDirect := or (eq (get $aws "nlb-target-type") "ip") (eq (include "easegress.externalTrafficPolicy" .) "Local") -}}
 {{- $networks := list -}}
 {{- range prepend $proxy.ports $proxy }}{{ $networks = concat $networks (.proxyProtocolFrom | default list) (.optionalProxyProtocolFrom | default list) }}{{ end -}}
 {{- $arePrivate := not (empty $networks) -}}

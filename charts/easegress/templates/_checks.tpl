@@ -161,7 +161,7 @@
 {{- if and $proxy.service.enabled (eq $type "NodePort") $ranges -}}
 {{- include "easegress.refuse" "proxy.service.loadBalancerSourceRanges does not restrict a Service with proxy.service.type=NodePort; set that type to LoadBalancer, or move the ranges to the firewall of your nodes" -}}
 {{- end -}}
-{{- if and $proxy.service.healthCheckNodePort (or (ne $type "LoadBalancer") (ne $proxy.service.externalTrafficPolicy "Local")) -}}
+{{- if and $proxy.service.healthCheckNodePort (or (ne $type "LoadBalancer") (eq $proxy.service.externalTrafficPolicy "Cluster")) -}}
 {{- include "easegress.refuse" "proxy.service.healthCheckNodePort requires type LoadBalancer and externalTrafficPolicy Local; set both, or set healthCheckNodePort to 0" -}}
 {{- end -}}
 {{- if and (eq $proxy.dnsPolicy "None") (not $proxy.dnsConfig.nameservers) -}}

@@ -138,6 +138,11 @@
 {{- .Values.proxy.service.type | default (ternary "ClusterIP" "LoadBalancer" (not (empty (include "easegress.onNode" .)))) -}}
 {{- end -}}
 
+{{- /* With Cluster, kube-proxy gives outside clients the address of a node, which an allow list of private networks admits. */ -}}
+{{- define "easegress.externalTrafficPolicy" -}}
+{{- .Values.proxy.service.externalTrafficPolicy | default (ternary "Local" "Cluster" (eq (include "easegress.serviceType" .) "LoadBalancer")) -}}
+{{- end -}}
+
 {{- /* Source of the address that Ingresses get: addresses, service, nodes or none. */ -}}
 {{- define "easegress.publishFrom" -}}
 {{- $nodes := or (include "easegress.onNode" .) (eq (include "easegress.serviceType" .) "NodePort") (not .Values.proxy.service.enabled) -}}

@@ -69,10 +69,8 @@ describe("a platform's values and the user's", () => {
       aws({ 'proxy-protocol-per-target-group': '443' }, { ports }),
       /172.31.0.0\/16.*preserve_client_ip.enabled=true/,
     ],
-    ['eks', aws(viaNodes, fromVpc, { externalTrafficPolicy: 'Local' }), /10.0.0.0\/16.*preserve_client_ip/],
+    ['eks', aws(viaNodes, fromVpc), /10.0.0.0\/16.*preserve_client_ip/],
     ['eks', { operator: { pushPort: 8443 } }, /webhook.port is 8443, which is also operator.pushPort/],
-    ['gke', { proxy: { service: { type: 'ClusterIP' } } }, /externalTrafficPolicy is Local.*ClusterIP/],
-    ['aks', { proxy: { hostPort: { enabled: true } } }, /externalTrafficPolicy is Local.*ClusterIP/],
     [
       'openshift',
       { proxy: { podSecurityContext: { runAsUser: 1_000_650_000 } } },
@@ -100,7 +98,8 @@ describe("a platform's values and the user's", () => {
     ['eks', aws({ ...header, scheme: 'internal' }, fromVpc)],
     ['eks', aws(header, { proxyProtocolFrom: ['0.0.0.0/0'] })],
     // With externalTrafficPolicy Cluster, kube-proxy replaces the client's address with that of the node.
-    ['eks', aws(viaNodes, fromVpc)],
+    ['eks', aws(viaNodes, fromVpc, { externalTrafficPolicy: 'Cluster' })],
+    ['gke', { proxy: { service: { type: 'ClusterIP' } } }],
     ['eks', aws({ internal: 'true' }, {}, { type: 'ClusterIP' })],
     // A CDN sends the header, and the load balancer only passes it on.
     ['eks', aws({}, { proxyProtocolFrom: ['198.51.100.0/24'] })],
@@ -131,4 +130,13 @@ describe("the manual's values for a cloud's load balancer", () => {
       requestPath: at(proxy.container, 'readinessProbe.httpGet.path'),
     });
   });
+});
+
+it.each([
+  [{}, 'Local'],
+  [{ externalTrafficPolicy: 'Cluster' }, 'Cluster'],
+  [{ type: 'NodePort' }, 'Cluster'],
+  [{ type: 'ClusterIP' }, undefined],
+])('gives a Service with the values %j the external traffic policy %s', async (service, policy) => {
+  expect(/externalTrafficPolicy: (\w+)/.exec((await render({ proxy: { service } })).text)?.[1]).toBe(policy);
 });

@@ -81,7 +81,7 @@ const combinations: readonly (readonly [title: string, values: Values, remedy: s
   ],
   [
     'a port for a question that nobody asks',
-    { proxy: { service: { healthCheckNodePort: 30_100 } } },
+    { proxy: { service: { healthCheckNodePort: 30_100, externalTrafficPolicy: 'Cluster' } } },
     'set both, or set healthCheckNodePort to 0',
   ],
   ['no name server', { proxy: { dnsPolicy: 'None' } }, 'set proxy.dnsConfig.nameservers'],

@@ -111,7 +111,6 @@ const needs: Readonly<Record<string, Json>> = {
   'proxy.tracing': { proxy: { tracing: { endpoint: 'http://collector:4318' } } },
   'operator.otlp': { operator: { otlp: { endpoint: 'http://collector:4318' } } },
   'proxy.service.enabled': { proxy: { hostPort: { enabled: true } } },
-  'proxy.service.healthCheckNodePort': { proxy: { service: { externalTrafficPolicy: 'Local' } } },
   'proxy.serviceAccount.create': { proxy: { serviceAccount: { name: 'own' } } },
   'operator.serviceAccount.create': { operator: { serviceAccount: { name: 'own' } } },
   'proxy.hostNetwork.enabled': { proxy: { ports: highPorts } },

@@ -103,7 +103,7 @@ describe('the gateway', () => {
     // Helm deletes the autoscaler after it has scaled the Deployment, so the autoscaler could restore its minimum.
     await kubectl('delete', 'horizontalpodautoscaler/easegress-proxy', '--ignore-not-found');
     const values = ['autoscaling.enabled=false', 'replicaCount=1', 'graceSeconds=40'];
-    await upgrade(...values.map((value) => `proxy.${value}`), 'proxy.service.externalTrafficPolicy=Local');
+    await upgrade(...values.map((value) => `proxy.${value}`));
     const node = (await command('kubectl', ['get', 'nodes', '-o', 'name'])).trim();
     await command('kubectl', ['cordon', node]);
     try {

@@ -3,6 +3,7 @@
 {{- $of := dict "root" . "component" "proxy" -}}
 {{- $name := printf "%s-proxy" (include "easegress.fullname" .) -}}
 {{- $type := include "easegress.serviceType" . -}}
+{{- $policy := include "easegress.externalTrafficPolicy" . -}}
 {{- $outside := or (ne $type "ClusterIP") (not (empty $service.externalIPs)) -}}
 # The ports are those of proxy.ports. The operator only adds UDP ports, for proxy.http3.
 apiVersion: v1
@@ -17,7 +18,7 @@ spec:
   internalTrafficPolicy: {{ $service.internalTrafficPolicy }}
   sessionAffinity: {{ $service.sessionAffinity }}
   {{- if $outside }}
-  externalTrafficPolicy: {{ $service.externalTrafficPolicy }}
+  externalTrafficPolicy: {{ $policy }}
   {{- end }}
   {{- with $service.clusterIP }}
   clusterIP: {{ . | quote }}
@@ -38,7 +39,7 @@ spec:
   {{- if not $service.allocateLoadBalancerNodePorts }}
   allocateLoadBalancerNodePorts: false
   {{- end }}
-  {{- if eq $service.externalTrafficPolicy "Local" }}
+  {{- if eq $policy "Local" }}
   {{- with $service.healthCheckNodePort }}
   healthCheckNodePort: {{ . }}
   {{- end }}

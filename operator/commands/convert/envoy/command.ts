@@ -220,8 +220,9 @@ function chartValues(policies: readonly Converted[], items: readonly Mapping[], 
 function serviceValues(exposures: readonly Exposure[]): Mapping {
   const fleets = new Map(exposures.flatMap(({ fleet }) => (fleet === undefined ? [] : [[fleet.name, fleet] as const])));
   const addresses = new Set(exposures.flatMap(({ address }) => address ?? []));
+  const keepsAddresses = exposures.some((one) => one.keepsAddresses);
   return {
-    service: exposures.some((one) => one.keepsAddresses) ? { externalTrafficPolicy: 'Local' } : undefined,
+    service: exposures.length === 0 ? undefined : { externalTrafficPolicy: keepsAddresses ? 'Local' : 'Cluster' },
     fleets: fleets.size === 0 ? undefined : [...fleets.values()],
     addresses: addresses.size === 0 ? undefined : [...addresses],
   };

@@ -109,7 +109,9 @@ export function aliasOf(gateway: string, wanted: WantedService, domain: string) 
 
 /** The API server refuses fields that do not apply to the type. */
 function exposure(fleet: FleetOptions, addresses: readonly string[]): object {
-  const { type, externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges, ipFamilyPolicy } = fleet;
+  const { type, loadBalancerClass, loadBalancerSourceRanges, ipFamilyPolicy } = fleet;
+  // With Cluster, kube-proxy gives outside clients the address of a node, which an allow list of private networks admits.
+  const externalTrafficPolicy = fleet.externalTrafficPolicy || (type === 'LoadBalancer' ? 'Local' : 'Cluster');
   const fields = {
     ipFamilyPolicy,
     ...(type !== 'ClusterIP' || addresses.length > 0 ? { externalTrafficPolicy } : {}),
