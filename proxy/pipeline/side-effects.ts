@@ -25,20 +25,32 @@ interface RecordedEffect extends SideEffect {
 
 export const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
+/** Each request of the class `nginx` may be routed again, and few have a side effect, so collections are made on first use. */
 export class SideEffects implements SideEffectRecords {
   readonly responseHooks: ((response: PipelineResponse) => void)[] = [];
-  readonly countedConsumers = new Set<Consumer>();
-  readonly removedQueryKeys = new Map<string, string>();
   hasServerResponded = false;
-  private readonly records = new Map<string, RecordedEffect>();
+  private consumers: Set<Consumer> | null = null;
+  private queryKeys: Map<string, string> | null = null;
+  private records: Map<string, RecordedEffect> | null = null;
   /** How often the current route has asked for each key, because a flow may do the same thing twice on purpose. */
-  private readonly uses = new Map<string, number>();
-  private readonly callsInProgress = new Map<RequestContext, RecordedEffect>();
+  private uses: Map<string, number> | null = null;
+  private callsInProgress: Map<RequestContext, RecordedEffect> | null = null;
+
+  get countedConsumers(): Set<Consumer> {
+    return (this.consumers ??= new Set());
+  }
+
+  get removedQueryKeys(): Map<string, string> {
+    return (this.queryKeys ??= new Map());
+  }
 
   of(key: string): RecordedEffect {
-    const use = this.uses.get(key) ?? 0;
-    this.uses.set(key, use + 1);
-    return getOrInsert(this.records, `${use} ${key}`, () => ({ isDone: false, call: null }));
+    const use = this.uses?.get(key) ?? 0;
+    (this.uses ??= new Map()).set(key, use + 1);
+    return getOrInsert((this.records ??= new Map<string, RecordedEffect>()), `${use} ${key}`, () => ({
+      isDone: false,
+      call: null,
+    }));
   }
 
   /**
@@ -54,7 +66,7 @@ export class SideEffects implements SideEffectRecords {
     if (call === null || call.body?.isRepeatable === false) {
       call?.body?.release(null);
       effect.call = null;
-      this.callsInProgress.set(ctx, effect);
+      (this.callsInProgress ??= new Map()).set(ctx, effect);
       return null;
     }
     ctx.response = call.response && copyOf(call.response, call.body?.copy() ?? null);
@@ -64,9 +76,9 @@ export class SideEffects implements SideEffectRecords {
 
   /** Call this when any node of `ctx` has ended. `result` is null if the node has thrown. */
   recordCall(ctx: RequestContext, result: string | null): void {
-    const effect = this.callsInProgress.get(ctx);
+    const effect = this.callsInProgress?.get(ctx);
     if (effect === undefined) return;
-    this.callsInProgress.delete(ctx);
+    this.callsInProgress?.delete(ctx);
     const { response, failure, aborted } = ctx;
     if (result === null || aborted !== null) return;
     const body = response?.body ? new RecordedBody(response.body) : null;
@@ -81,7 +93,7 @@ export class SideEffects implements SideEffectRecords {
 
   /** Call this when an edit has changed the servers of `upstream`. Requests to it are then sent again, not replayed. */
   forgetCallsTo(upstream: string): void {
-    for (const effect of this.records.values()) {
+    for (const effect of this.records?.values() ?? []) {
       if (effect.call?.response?.upstream?.name !== upstream) continue;
       effect.call.body?.release(null);
       effect.call = null;
@@ -89,14 +101,14 @@ export class SideEffects implements SideEffectRecords {
   }
 
   leaveRoute(): void {
-    this.uses.clear();
+    this.uses = null;
   }
 
   /** No further route follows. */
   release(): void {
+    if (this.records === null) return;
     for (const { call } of this.records.values()) call?.body?.release(null);
-    this.records.clear();
-    this.callsInProgress.clear();
+    this.records = this.callsInProgress = null;
   }
 }
 
