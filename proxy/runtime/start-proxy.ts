@@ -36,7 +36,7 @@ import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/main/metr
 import { watchOverload } from '#proxy/runtime/main/overload/watch-overload.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startServing } from '#proxy/runtime/main/serving.ts';
-import { handOverData, manageSharedData } from '#proxy/runtime/main/shared-data.ts';
+import { handOverData, manageSharedData, waitForSharedData } from '#proxy/runtime/main/shared-data.ts';
 import { registerDemandMetrics } from '#proxy/runtime/main/fleet/thread-parts.ts';
 import { answerAboutRequests } from '#proxy/telemetry/samples/questions.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
@@ -157,6 +157,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
     maxMs: maxUnreadWaitMs,
     isLacking: compareClosedUnits(runtime.unread, runtime.fleet),
   });
+  if (settings.operator.length > 0) waitForSharedData(runtime, serving.sharedData, log);
   const addedNotReady = (): string | null => added.flatMap((part) => part.notReady?.() ?? [])[0] ?? null;
   taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? addedNotReady();
   registerMetrics(metrics, serving);

@@ -20,6 +20,7 @@ import type { StoreReplica } from '#proxy/toolkit/shared-data/replica.ts';
 import { DataStores, type Store } from '#proxy/toolkit/shared-data/stores.ts';
 import { changes, DataLimitError } from '#proxy/toolkit/shared-data/table.ts';
 import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
+import { waitBeforeReady } from './bounded-wait.ts';
 import type { Runtime } from './runtime.ts';
 
 export interface SharedData {
@@ -29,6 +30,7 @@ export interface SharedData {
 }
 
 const upkeepMs = 5000;
+const maxWaitMs = 10_000;
 
 /** Runs before data threads start, because the units from disk may use the data immediately. */
 export async function openSharedData(
@@ -71,6 +73,15 @@ export function manageSharedData(
       await file?.close();
     },
   };
+}
+
+/** A module that misses the fleet's data would take its keys for absent, and could sell a sold-out stock again. */
+export function waitForSharedData(runtime: Runtime, { stores }: SharedData, log: Log): void {
+  waitBeforeReady(runtime, log, {
+    reason: 'waiting for the shared data of WebAssembly filters',
+    maxMs: maxWaitMs,
+    isLacking: () => stores.all().some((store) => isInUse(runtime, store.owner) && stores.isArriving(store)),
+  });
 }
 
 /** Called after the last request. Gives the fleet a moment to receive this proxy's last changes. */

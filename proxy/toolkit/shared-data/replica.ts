@@ -102,6 +102,11 @@ export class StoreReplica {
     this.reach(Math.max(this.deps.wallClock(), this.era + 1));
   }
 
+  /** `key` is in base64. */
+  has(key: string): boolean {
+    return this.records.has(key);
+  }
+
   all(): DataRecord[] {
     return [...this.records.values()];
   }

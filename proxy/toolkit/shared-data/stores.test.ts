@@ -65,6 +65,19 @@ class Proxy {
 }
 
 describe('shared data', () => {
+  it.each([0, 20, 5000])('has finished arriving at a new proxy once it has all %i keys', (keys) => {
+    const fleet = new Fleet();
+    const first = fleet.start();
+    for (let key = 0; key < keys; key++) first.put(`customer-${key}`, '1');
+    fleet.settle(100);
+    const { stores } = fleet.start();
+    const isArriving = () => stores.all().some((store) => stores.isArriving(store));
+    let rounds = 0;
+    for (; isArriving() && rounds < 200; rounds++) fleet.round();
+    expect(stores.all()[0]?.replica.all()).toHaveLength(keys);
+    expect(rounds).toBeLessThan(keys > 1000 ? 50 : 12);
+  });
+
   it('loses no add, whichever reports and results are lost', async () => {
     const step = fc.record({
       amounts: fc.array(fc.integer({ min: -5, max: 50 }), { minLength: 3, maxLength: 3 }),

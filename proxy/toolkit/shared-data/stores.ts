@@ -35,9 +35,13 @@ export interface Store {
   summaryEra: number;
   /** The key of the summary that no result has included yet. */
   summaryKey: string | null;
+  /** When the fleet first echoed a summary, or last brought a new key. Null before that echo. */
+  arrivedAt: number | null;
 }
 
 const summaryMs = 5000;
+/** Other proxies answer a summary within two rounds of reports, and then send keys in every round until they are done. */
+const quietMs = 1500;
 /** A store that no filter has used for this long may be evicted for a new store. */
 const idleMs = 20_000;
 
@@ -83,6 +87,11 @@ export class DataStores {
     return this.deps.now() - this.receivedAt < 2 * summaryMs && this.all().some(({ replica }) => replica.unshared > 0);
   }
 
+  /** Whether other proxies may still be sending the keys of this store. */
+  isArriving({ arrivedAt }: Store): boolean {
+    return arrivedAt === null || this.deps.now() - arrivedAt < quietMs;
+  }
+
   /** The stores take turns until the report is full. */
   report(): Record<string, DataMessage> {
     const values: Record<string, DataMessage> = {};
@@ -105,9 +114,13 @@ export class DataStores {
     for (const [key, message] of Object.entries(values)) {
       const store = this.stores.get(message.store);
       if (store === undefined) continue;
-      if ('key' in message) store.replica.receive(message);
-      else if (key === store.summaryKey) store.summaryKey = null;
-      else if (!key.startsWith(`${this.deps.proxy}/`)) {
+      if ('key' in message) {
+        if (!store.replica.has(message.key) && store.arrivedAt !== null) store.arrivedAt = this.receivedAt;
+        store.replica.receive(message);
+      } else if (key === store.summaryKey) {
+        store.summaryKey = null;
+        store.arrivedAt ??= this.receivedAt;
+      } else if (!key.startsWith(`${this.deps.proxy}/`)) {
         compared.add(key);
         if (this.compared.has(key)) continue;
         store.replica.compare(message);
@@ -149,7 +162,15 @@ export class DataStores {
       return `at most ${dataLimits.stores} filters of a proxy can have shared data`;
     }
     const replica = new StoreReplica(id, this.deps);
-    const store = { owner, replica, usedAt: this.deps.now(), summaryAt: -Infinity, summaryEra: 0, summaryKey: null };
+    const store = {
+      owner,
+      replica,
+      usedAt: this.deps.now(),
+      summaryAt: -Infinity,
+      summaryEra: 0,
+      summaryKey: null,
+      arrivedAt: null,
+    };
     this.stores.set(id, store);
     return store;
   }
