@@ -56,6 +56,7 @@ import { sidecarRows } from './limits/sidecar-limits.ts';
 import { snippetRows } from './limits/snippet-limits.ts';
 import { streamRows } from './limits/stream-limits.ts';
 import { wasmRows } from './limits/wasm-limits.ts';
+import { saleRows } from './limits/sale-limits.ts';
 import { gatewayRows } from './limits/gateway-limits.ts';
 import { tenancyRows } from './limits/tenancy-limits.ts';
 import { registryRows } from './limits/registry-limits.ts';
@@ -98,6 +99,9 @@ ${table(keptHead, keptRows)}
 ## Workflows
 
 ${table(head, workflowRows)}
+## Waiting rooms
+
+${table(head, saleRows)}
 ## Functions and WebAssembly
 
 ${table(head, [...functionRows(size), ...wasmRows(size)])}

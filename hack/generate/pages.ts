@@ -37,7 +37,7 @@ export function resourcesPage(tables: FieldTables): string {
 const jobs: Readonly<Record<string, RegExp>> = {
   'Send requests to servers': /Proxy$|^(?:Mirror|Kafka)$/,
   'Check who may call': /^(?:Validator|ConsumerAuth|ForwardAuth|OIDCAdaptor|OPAFilter|OpenAPIValidator|WAF)$/,
-  'Limit and cache': /Limiter$|^Cache$/,
+  'Limit and cache': /Limiter$|^(?:Cache|WaitingRoom)$/,
   'Change requests and responses': /Adaptor$|^(?:Rewriter|EnvoyEdge|BodyReplacer|CertExtractor|Header|GRPCWeb)/,
   'Answer without a server': /^(?:FileServer|Mock|ErrorPages|Fallback|Redirector)/,
   'Combine several calls': /Builder$|Merge|Aggregat/,

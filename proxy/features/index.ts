@@ -9,5 +9,16 @@ import { meshIdentity } from './mesh/feature.ts';
 import { mqtt } from './mqtt/feature.ts';
 import { openApi } from './openapi/feature.ts';
 import { waf } from './waf/feature.ts';
+import { waitingRoom } from './waiting-room/feature.ts';
 
-export const features: readonly ProxyFeature[] = [aiGateway, http3, l4, logins, meshIdentity, mqtt, openApi, waf];
+export const features: readonly ProxyFeature[] = [
+  aiGateway,
+  http3,
+  l4,
+  logins,
+  meshIdentity,
+  mqtt,
+  openApi,
+  waf,
+  waitingRoom,
+];

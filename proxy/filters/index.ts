@@ -53,6 +53,7 @@ const loaders: Readonly<Record<string, () => Promise<FilterDefinition>>> = {
   TopicMapper: async () => (await import('./topic-mapper/filter.ts')).topicMapper,
   Validator: async () => (await import('./validator/filter.ts')).validator,
   WAF: async () => (await import('./waf/filter.ts')).waf,
+  WaitingRoom: async () => (await import('./waiting-room/filter.ts')).waitingRoom,
   WasmHost: async () => (await import('./wasm-host/filter.ts')).wasmHost,
   WebSocketProxy: async () => (await import('./web-socket-proxy/filter.ts')).webSocketProxy,
 };

@@ -46,6 +46,7 @@ import { simpleHttpProxySchema } from './simple-http-proxy/schema.ts';
 import { topicMapperSchema } from './topic-mapper/schema.ts';
 import { validatorSchema } from './validator/schema.ts';
 import { wafSchema } from './waf/schema.ts';
+import { waitingRoomSchema } from './waiting-room/schema.ts';
 import { wasmHostSchema } from './wasm-host/schema.ts';
 import { webSocketProxySchema } from './web-socket-proxy/schema.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
@@ -155,6 +156,7 @@ const list = [
   topicMapperSchema,
   validatorSchema,
   wafSchema,
+  waitingRoomSchema,
   wasmHostSchema,
   webSocketProxySchema,
 ] as unknown as readonly FilterSchema[];

@@ -5,6 +5,7 @@ import { noMetadata, parseKey, titleOf } from '#operator/resources/object.ts';
 import type { AnyUnit, EndpointsContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { isAutoCert, lastPartOfUnit, parseEndpoints } from '#proxy/common/contract/units/names.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { loopback, type Network } from './network.ts';
 import type { Sessions } from './sessions.ts';
 import type { StandIns } from './stand-ins.ts';
@@ -67,7 +68,10 @@ export function replacedContent(unit: AnyUnit, parts: Parts): AnyUnit['content']
   if (unit.kind === 'pipeline')
     return {
       ...unit.content,
-      filters: unit.content.filters.map((filter) => parts.sessions.withTestSecret(parts.tokens.withTestKeys(filter))),
+      filters: unit.content.filters.map((filter) => {
+        const spec = filterSchemas.get(filter.kind)?.inTests?.(filter.spec) ?? filter.spec;
+        return parts.sessions.withTestSecret(parts.tokens.withTestKeys({ ...filter, spec }));
+      }),
     };
   if (unit.kind === 'certificate' && isAutoCert(unit.name)) {
     const names = [lastPartOfUnit(unit.name)];

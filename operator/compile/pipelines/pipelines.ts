@@ -406,8 +406,9 @@ function compileFilter(
   diagnostics.push(...cookieDomainRefusal(read, filter, place));
   if (retry.warning !== undefined) diagnostics.push(retry.warning);
   const { upstreams, units } = taken;
-  const spec = withCanonicalPem(taken.spec);
-  const { namespace } = (filter.from ?? source).origin;
+  const { kind, namespace, name: objectName } = (filter.from ?? source).origin;
+  const definition = kind === 'Filter' ? `${kind}/${objectName}` : `${kind}/${objectName}/${name}`;
+  const spec = withCanonicalPem(filter.schema.definedAt?.(taken.spec, definition) ?? taken.spec);
   const directory = filter.schema.usesConsumers?.(filter.spec) === true && {
     consumers: unitName('consumers', namespace),
   };

@@ -2,9 +2,7 @@
 // find the same counters, and an update that changes neither keeps them.
 
 import { clientNetwork } from '#proxy/common/primitives/net/ip.ts';
-import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
-import { keepCookie, keepHeader } from '#proxy/protocols/exchange/copies.ts';
-import { claimsOfVerified, claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import { clientValueReader } from '#proxy/toolkit/fields/client-value.ts';
 import type { LimitHeaders } from '#proxy/limits/rate/limit-headers.ts';
 import { RateLimit } from '#proxy/limits/rate/rate-limit.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
@@ -63,7 +61,7 @@ type ClientOf = (ctx: RequestContext, request: PipelineRequest) => string;
 
 /** Addresses and values start with different letters, so that a header cannot impersonate another client's address. */
 function clientBy(limitBy: LimitBy, scope: FilterScope): ClientOf {
-  const valueOf = readerOf(limitBy);
+  const valueOf = clientValueReader(limitBy);
   if (valueOf === null) return byAddress;
   return (ctx, request) => {
     const value = valueOf(request, ctx);
@@ -81,29 +79,4 @@ function describeClients({ header, cookie, claim }: LimitBy): string {
 
 function byAddress({ realIp }: RequestContext): string {
   return `a${clientNetwork(realIp)}`;
-}
-
-function readerOf({
-  header,
-  cookie,
-  claim,
-}: LimitBy): ((request: PipelineRequest, ctx: RequestContext) => string) | null {
-  if (header !== undefined) {
-    const name = header.toLowerCase();
-    return ({ headers }) => keepHeader(headers, name);
-  }
-  if (cookie !== undefined) {
-    return ({ headers }) => {
-      const value = cookieOf(headers, cookie);
-      keepCookie(headers, cookie, value);
-      return value;
-    };
-  }
-  if (claim === undefined) return null;
-  return ({ verifiedToken }, { verifiedClaims }) => {
-    const claims = verifiedToken === undefined ? (verifiedClaims?.values ?? {}) : claimsOfVerified(verifiedToken);
-    const values = claimValues(claims, claim);
-    // A subject is only unique for its issuer (RFC 7519 4.1.2).
-    return values.length === 0 ? '' : JSON.stringify([claims['iss'], values.toSorted()]);
-  };
 }

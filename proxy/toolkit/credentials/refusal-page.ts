@@ -45,7 +45,7 @@ export function isNavigation(request: PipelineRequest): boolean {
   return (accept === '' || accept === '*/*') && !browserEngine.test(headers.get('user-agent') ?? '');
 }
 
-function asksForHtml({ headers }: PipelineRequest): boolean {
+export function asksForHtml({ headers }: PipelineRequest): boolean {
   return headers.get('sec-fetch-mode') === 'navigate' || headers.joined('accept').includes('text/html');
 }
 

@@ -13,7 +13,7 @@ import { createApiClient } from '#operator/kubernetes/client/client.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
-import { createClient } from '#proxy/features/mqtt/redis/client.ts';
+import { createClient } from '#proxy/toolkit/redis/client.ts';
 import { collectorClient } from '#proxy/telemetry/otlp/collector-client.ts';
 import { Connections } from '#proxy/toolkit/kafka/connections.ts';
 import { sourceFor, startPushOperator } from '#test/support/gateway/push-operator.ts';

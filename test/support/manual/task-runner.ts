@@ -19,6 +19,7 @@ import { parseArgs } from 'node:util';
 import { vi } from 'vitest';
 import { startWorld, type World } from '../gateway/world.ts';
 import { reserveOffset, reservePort } from '../ports.ts';
+import { startValkey, type ValkeyServer } from '../servers/valkey-server.ts';
 import { until } from '../until.ts';
 import { chartFlags } from './chart-flags.ts';
 import { type Manifest, parseManifests, type TaskExample, taskSetup } from './task-pages.ts';
@@ -55,6 +56,9 @@ spec: { controllerName: megaease.com/ingress-controller }
 /** Its Gateways get a Service from a real cluster. Pages tell the readers with a folder to write `easegress` instead. */
 const separateClass = 'easegress-separate';
 
+/** Pages assume a Valkey at this address. */
+const valkeyAddress = 'valkey.default.svc:6379';
+
 /** Only a cluster takes the settings of ports from the chart. */
 export const needsCluster = ({ chartValues }: TaskExample): boolean =>
   'fleet-ports' in chartFlags(chartValues).operator;
@@ -72,6 +76,7 @@ export class TaskRunner implements AsyncDisposable {
   private readonly applications: ChildProcess[] = [];
   private readonly formerCas = getCACertificates('default');
   private setupManifests: Manifest[] = [];
+  private valkey: ValkeyServer | undefined;
 
   static async start(): Promise<TaskRunner> {
     const runner = new TaskRunner();
@@ -92,6 +97,7 @@ export class TaskRunner implements AsyncDisposable {
 
   /** All manifests of the setup page and the example, as one file. Runs the example's preparation. */
   async manifestFile(example: TaskExample): Promise<string> {
+    if (JSON.stringify(example.manifests).includes(valkeyAddress)) this.valkey ??= await startValkey();
     const own = example.manifests.map((manifest) => this.withLocalServers(manifest, example));
     const all = [...this.setupManifests, ...(await this.createdBy(example.preparation)), ...own];
     const latest = new Map(all.map((each) => [`${each.kind}/${each.metadata.namespace}/${each.metadata.name}`, each]));
@@ -131,6 +137,7 @@ export class TaskRunner implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     const running = this.applications.filter((child) => child.kill());
     await Promise.all(running.map((child) => once(child, 'exit')));
+    await this.valkey?.[Symbol.asyncDispose]();
     setDefaultCACertificates(this.formerCas);
     vi.restoreAllMocks();
     syncBuiltinESMExports();
@@ -173,6 +180,7 @@ export class TaskRunner implements AsyncDisposable {
   private withLocalServers(manifest: Manifest, { page }: TaskExample): Manifest {
     const text = JSON.stringify(manifest)
       .replace('.svc.cluster.local', `$&:${this.ports.get('3020')}`)
+      .replace(valkeyAddress, this.valkey?.address ?? '')
       .replace(separateClass, 'easegress');
     if (page !== 'external-service.md') return JSON.parse(text);
     return JSON.parse(

@@ -6,8 +6,9 @@ import { type BrokerService, brokerUnitName } from '#proxy/common/contract/units
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { storeAddress } from '#proxy/common/primitives/schema/redis.ts';
 import { pemField } from '#operator/compile/pem-field.ts';
-import { type MqttProxySpec, refusesMessages, storeAddress } from '../resources/mqtt-proxy.ts';
+import { type MqttProxySpec, refusesMessages } from '../resources/mqtt-proxy.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { type CellKind, type Reader, levels, type InputKind } from '#operator/compile/engine/graph.ts';

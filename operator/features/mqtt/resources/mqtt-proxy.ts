@@ -3,9 +3,9 @@
 
 import { z } from 'zod';
 import { packetTypes } from '#proxy/common/contract/units/broker-unit.ts';
-import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { durationField, parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { redisSchema } from '#proxy/common/primitives/schema/redis.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { dottedName } from '#proxy/common/primitives/schema/syntax.ts';
 import { httpServerSchema, type HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
@@ -28,31 +28,6 @@ const rateLimit = (description: string) =>
     })
     .meta({ description, ...protects })
     .optional();
-
-/** Reads `host:port`, with an IPv6 address in brackets. */
-export function storeAddress(written: string): Address | null {
-  const [, bracketed, name, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]+)):(\d{1,5})$/i.exec(written) ?? [];
-  const host = bracketed ?? name;
-  const port = Number(digits);
-  return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
-}
-
-const redisSchema = z
-  .strictObject({
-    address: text('`host:port` of the server.', 300)
-      .refine((written) => storeAddress(written) !== null, {
-        error: '`host:port`, such as `valkey.iot.svc:6379`',
-      })
-      .meta({ restricts: true }),
-    username: sourced(text('User name.', 1024), { secrets: true }).optional(),
-    password: sourced(text('Password.', 8192).meta({ secret: true })).optional(),
-    database: integer('Number of the database.', 0, 65_535).default(0),
-    tls: flag('Connects with TLS.').meta(protects).default(false),
-    ca: sourced(text('Certificates to trust, as PEM. Default: those of the system.', pemSize), {
-      secrets: true,
-    }).optional(),
-  })
-  .meta({ description: 'A Redis or Valkey server.', ...protects });
 
 const mib = 1024 * 1024;
 const size = (description: string, mebibytes: number) =>

@@ -6,13 +6,17 @@
 // the proxy's MQTT clients are disconnected. When they reconnect, MQTT's retransmissions resolve whatever was pending.
 
 import { randomUUID } from 'node:crypto';
-import type { Redis } from 'ioredis';
 import { repeatContained } from '#proxy/common/process/clock.ts';
-import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
 import { steadyNow } from '../store/steady-clock.ts';
 import type { StoreLimits } from '../store/store.ts';
-import { createClient, type Policy, type RedisServer } from './client.ts';
+import {
+  CLOSED,
+  createClient,
+  failureOf,
+  type Policy,
+  type Redis,
+  type RedisServer,
+} from '#proxy/toolkit/redis/client.ts';
 import { decodeParcel, NODE_PREFIX, type Outcome, type Parcel, type Results } from './protocol.ts';
 import type { StoreClock } from './store-clock.ts';
 
@@ -27,8 +31,6 @@ const BATCH_BYTES = 1024 * 1024;
 /** Above this, messages are refused until the server has caught up. */
 const BACKLOG_BYTES = 32 * 1024 * 1024;
 const OPERATION_BYTES = 512;
-/** Also replaces the library's messages for a closed connection, which name options that users cannot set. */
-const CLOSED = 'the server closed the connection';
 
 export interface RedisConnectionOptions {
   readonly server: RedisServer;
@@ -229,10 +231,7 @@ export class RedisConnection {
 
   #fail(cause: unknown): void {
     if (this.#failure) return;
-    // The library's errors carry the command with its arguments, which may be a password or a payload.
-    const causeText = messageOf(explained(cause, undefined, 'set `ca` of the store to its CA'));
-    const reason = /^(?:Stream isn't writeable|Connection is closed)/.test(causeText) ? CLOSED : causeText;
-    const failure = new Error(`the store at ${this.#options.server.address} is unavailable: ${reason}`);
+    const failure = failureOf(this.#options.server, cause);
     this.#failure = failure;
     clearInterval(this.#timer);
     this.#commands.disconnect();

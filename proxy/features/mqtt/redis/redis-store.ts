@@ -20,7 +20,7 @@ import type {
   StoreLimits,
   StoreOptions,
 } from '../store/store.ts';
-import type { Policy, RedisServer } from './client.ts';
+import type { Policy, RedisServer } from '#proxy/toolkit/redis/client.ts';
 import { RedisConnection } from './redis-connection.ts';
 import { script } from './lua/script.ts';
 import {

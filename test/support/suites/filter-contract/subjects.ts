@@ -133,6 +133,8 @@ function traits({ http1, http2, companion }: Servers['ports'], closedPort: numbe
     BodyReplacer: { page: page.replace('href="/', 'href="/wiki/'), editsPlainOnly: true },
     WAF: { fields: { ...markerRule, uninspected: 'pass' }, readsRequest: true },
     'WAF that detects': { fields: { ...markerRule, mode: 'detect' } },
+    // Without limits, a room needs no Redis.
+    WaitingRoom: { headers: { 'x-customer': 'ada' } },
     ConsumerAuth: { headers: { 'x-api-key': 'key-of-acme' } },
     CORSAdaptor: { headers: { origin: 'https://shop.example' }, fields: { allowedMethods: ['GET', 'HEAD', 'POST'] } },
     'Custom that edits responses': { fields: { module: 'edit.ts', spec: {} }, after: true, page: edited },

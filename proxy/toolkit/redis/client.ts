@@ -1,12 +1,16 @@
 // One connection to Redis or Valkey, through the connect policy. It never reconnects and never repeats a command,
-// because a command whose reply was lost may have run. redis-connection.ts starts afresh instead.
+// because a command whose reply was lost may have run. Its owner makes a new client instead.
 
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import { AbstractConnector, Redis } from 'ioredis';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+
+export type { Redis };
 
 export interface RedisServer {
   /** `host:port`. */
@@ -20,6 +24,9 @@ export interface RedisServer {
 }
 
 export type Policy = Pick<Outbound, 'lookup' | 'checkHost'>;
+
+/** Also replaces the library's messages for a closed connection, which name options that users cannot set. */
+export const CLOSED = 'the server closed the connection';
 
 export function createClient(server: RedisServer, policy: Policy): Redis {
   class Connector extends AbstractConnector {
@@ -47,6 +54,13 @@ export function createClient(server: RedisServer, policy: Policy): Redis {
     autoResendUnfulfilledCommands: false,
     disableClientInfo: true,
   });
+}
+
+/** An error that may be logged. The library's errors carry the command with its arguments, which may be a password. */
+export function failureOf({ address }: RedisServer, cause: unknown): Error {
+  const causeText = messageOf(explained(cause, undefined, 'set `ca` of the store to its CA'));
+  const reason = /^(?:Stream isn't writeable|Connection is closed)/.test(causeText) ? CLOSED : causeText;
+  return new Error(`the store at ${address} is unavailable: ${reason}`);
 }
 
 /**

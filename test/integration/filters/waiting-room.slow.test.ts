@@ -1,0 +1,196 @@
+// A WaitingRoom on two proxies with a real Valkey.
+
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import path from 'node:path';
+import { SignJWT } from 'jose';
+import { afterAll, describe, expect, it } from 'vitest';
+import { fencedBlocks } from '#hack/check/readme-run.ts';
+import { ask, get, post } from '#test/support/clients/answers.ts';
+import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
+import { listen, portStep, reservePort } from '#test/support/ports.ts';
+import { startValkey, valkeyIsMissing } from '#test/support/servers/valkey-server.ts';
+
+const missing = valkeyIsMissing();
+const shop = { name: 'shop', kind: 'Mock', rules: [{ match: {}, code: 201 }] };
+const customer = { header: 'X-Customer' };
+
+/** The Filter `room` guards /a and /b, in two Pipelines. */
+async function startSale(fields: object, threads: 0 | 2 = 0) {
+  await using run = new AsyncDisposableStack();
+  const valkey = run.use(await startValkey());
+  const port = await reservePort();
+  const sale = (changes: object = {}) =>
+    manifest(
+      server('shop', port, [route('/a', 'a'), route('/b', 'b')]),
+      ...['a', 'b'].map((name) => pipeline(name, [{ name: `room-${name}`, filterRef: { name: 'room' } }, shop])),
+      object('Filter', 'room', {
+        kind: 'WaitingRoom',
+        store: { redis: { address: valkey.address } },
+        ...fields,
+        ...changes,
+      }),
+    );
+  const world = run.use(await startWorld({ proxies: 2, threads, manifests: { 'sale.yaml': sale() } }));
+  const send = (proxy: number, ...headers: string[]) =>
+    ask(port + proxy * portStep, get(proxy === 0 ? '/a' : '/b', 'a.test', ...headers));
+  const visit = async (name: string, proxy = 0) => (await send(proxy, `X-Customer: ${name}`)).status;
+  const outcome = async (name: string, proxy = 0) => {
+    let status = 429;
+    await expect.poll(async () => (status = await visit(name, proxy)), { interval: 200 }).not.toBe(429);
+    return status;
+  };
+  const edit = (changes: object) => world.write('sale.yaml', sale(changes));
+  const started = run.move();
+  return { valkey, world, port, send, visit, outcome, edit, [Symbol.asyncDispose]: () => started.disposeAsync() };
+}
+
+describe.skipIf(missing !== '')(`WaitingRoom${missing}`, () => {
+  it('sells exactly its places to customers who ask at both proxies at once, and more after an edit', async () => {
+    await using sale = await startSale({ places: 10, customer }, 2);
+    const names = Array.from({ length: 30 }, (_, index) => `c${index}`);
+    const rush = () => Promise.all(names.map((name) => Promise.all([0, 1].map((proxy) => sale.outcome(name, proxy)))));
+    const count = (all: number[][], status: number) => all.filter((pair) => pair.every((one) => one === status)).length;
+    const first = await rush();
+    expect([count(first, 201), count(first, 409)]).toEqual([10, 20]);
+    expect((await sale.send(0)).status).toBe(401);
+
+    await sale.edit({ places: 12, session: '1h' });
+    const second = await rush();
+    expect([count(second, 201), count(second, 409)]).toEqual([12, 18]);
+    await expect
+      .poll(async () => (await sale.world.metrics(1)).filter((line) => line.startsWith('easegress_sale_')).toSorted())
+      .toEqual([
+        'easegress_sale_admitted_customers{sale="default/Filter/room"} 12',
+        'easegress_sale_places_left{sale="default/Filter/room"} 0',
+        'easegress_sale_waiting_customers{sale="default/Filter/room"} ' + String(await waitingIn(sale.valkey)),
+      ]);
+  });
+
+  it('asks Redis once about a waiting or sold-out customer, and not for each request', async () => {
+    await using sale = await startSale({ opensAt: '2100-01-01T00:00:00Z', places: 1, customer });
+    const lookups = async () =>
+      /cmdstat_sismember:calls=(\d+)/.exec(String(await sale.valkey.command('INFO', 'commandstats')))?.[1];
+    for (const [places, status] of [
+      [0, 409],
+      [5, 429],
+    ]) {
+      await sale.edit({ places });
+      await expect
+        .poll(async () => JSON.parse((await sale.send(0, 'X-Customer: ada')).body).state)
+        .toMatch(/soldOut|early/);
+      const before = await lookups();
+      for (let request = 0; request < 50; request++) expect(await sale.visit('ada')).toBe(status);
+      expect(await lookups()).toBe(before);
+    }
+  });
+
+  it('admits nobody new while Redis is away, and does not reopen when it returns empty', async () => {
+    await using sale = await startSale({ places: 2, customer });
+    expect(await sale.outcome('ada', 0)).toBe(201);
+    // The second proxy has never seen her.
+    await expect
+      .poll(() => sale.world.metrics(1))
+      .toContain('easegress_sale_places_left{sale="default/Filter/room"} 1');
+    await sale.valkey.kill();
+    expect(JSON.parse((await sale.send(1, 'X-Customer: bob')).body).state).toBe('unavailable');
+    expect([await sale.visit('ada', 0), await sale.visit('ada', 1)]).toEqual([201, 201]);
+
+    await sale.valkey.start();
+    expect([await sale.outcome('bob', 1), await sale.outcome('cleo', 0), await sale.visit('ada')]).toEqual([
+      201, 409, 201,
+    ]);
+    expect(sale.world.logs.map(({ message }) => message)).toContain('the store has lost data of a sale');
+  });
+
+  it('queues a visitor only when the unchanged cookie comes back, at any proxy', async () => {
+    await using sale = await startSale({ admitPerMinute: 1 });
+    const newCookie = async () => {
+      let cookie: string | undefined;
+      await expect.poll(async () => ([cookie] = (await sale.send(0)).headers.get('set-cookie') ?? [])).toHaveLength(1);
+      return `Cookie: ${cookie?.split(';')[0]}`;
+    };
+    const [ada, bob] = [await newCookie(), await newCookie()];
+    for (const forged of [`${ada}=`, `${ada.slice(0, -8)}AAAAAAAA`])
+      expect(JSON.parse((await sale.send(0, forged)).body).state).toBe('joining');
+    expect(await waitingIn(sale.valkey)).toBe(0);
+    await expect.poll(async () => (await sale.send(1, ada)).status).toBe(201);
+    expect((await sale.send(0, ada)).status).toBe(201);
+
+    const page = await sale.send(0, bob, 'Accept: text/html');
+    expect([page.status, page.headers.get('cache-control'), page.headers.has('refresh')]).toEqual([
+      429,
+      ['no-store'],
+      true,
+    ]);
+    expect(page.body).toContain('<strong>1</strong>');
+    const order = await ask(sale.port, post('/a', '{}', bob, 'Accept: text/html'));
+    expect([JSON.parse(order.body), order.headers.has('refresh')]).toEqual([
+      { state: 'waiting', position: 1, retryAfter: Number(order.headers.get('retry-after')) },
+      false,
+    ]);
+
+    await sale.edit({ admitPerMinute: 6000 });
+    await expect.poll(async () => (await sale.send(1, bob)).status).toBe(201);
+    expect(sale.world.logs.filter(({ message }) => message.includes('lost data'))).toEqual([]);
+  });
+
+  describe('the guide', async () => {
+    const origin = createServer((_, response) => response.end('checkout'));
+    const originPort = await listen(origin);
+    afterAll(() => origin.close().closeAllConnections());
+    const guide = readFileSync(path.join(import.meta.dirname, '../../../docs/guides/flash-sales.md'), 'utf8');
+    const block = (text: string) => fencedBlocks(guide).find((each) => each.text.includes(text))?.text ?? '';
+
+    it.each(['Ingress', 'HTTPRoute'])('sells places by token, and shows own pages, on an %s', async (kind) => {
+      await using valkey = await startValkey();
+      const port = await reservePort();
+      const listeners = [{ name: 'http', protocol: 'HTTP', port }];
+      const gatewayApi = (name: string, ofKind: string, spec: object) => ({
+        ...object(ofKind, name, { ...spec }),
+        apiVersion: 'gateway.networking.k8s.io/v1',
+      });
+      const base = manifest(
+        ...service('shop', originPort),
+        { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'sale' }, stringData: { jwt: 'k'.repeat(32) } },
+        gatewayApi('easegress', 'GatewayClass', { controllerName: 'megaease.com/ingress-controller' }),
+        ...(kind === 'Ingress' ? [] : [gatewayApi('web', 'Gateway', { gatewayClassName: 'easegress', listeners })]),
+      );
+      const local = (text: string) => text.replace('valkey.shop.svc:6379', valkey.address);
+      await using world = await startWorld({
+        operatorFlags: kind === 'Ingress' ? { 'ingress-ports': `${port},${await reservePort()}` } : {},
+        manifests: {
+          'base.yaml': base,
+          'sale.yaml': local(block('places: 5000')).replace('2100', '2020').replace('5000', '1'),
+          'pages.yaml': local(block('own-pages')),
+          'route.yaml': block(`kind: ${kind}`),
+        },
+      });
+      const checkout = (...headers: string[]) => ask(port, get('/checkout', 'shop.example.com', ...headers));
+      const statusOf = async (sub: string) => {
+        const token = await new SignJWT({ sub }).setProtectedHeader({ alg: 'HS256' }).sign(Buffer.from('k'.repeat(32)));
+        return (await checkout(`Authorization: Bearer ${token}`)).status;
+      };
+      await expect.poll(() => statusOf('ada'), { interval: 200 }).toBe(200);
+      expect([await statusOf('bob'), (await checkout()).status]).toEqual([409, 401]);
+
+      await world.write('route.yaml', block(`kind: ${kind}`).replace(/\bsale$/m, 'own-pages'));
+      await expect.poll(async () => (await checkout()).headers.has('set-cookie')).toBe(true);
+      const { body, headers } = await checkout('Accept: text/html');
+      expect([body, headers.get('cache-control'), headers.get('refresh')]).toEqual([
+        expect.stringContaining('<h1>'),
+        ['no-store'],
+        ['1'],
+      ]);
+      await expect
+        .poll(async () => (await checkout(`Cookie: ${headers.get('set-cookie')?.[0]}`)).body)
+        .toBe('checkout');
+    });
+  });
+});
+
+function waitingIn(valkey: Awaited<ReturnType<typeof startValkey>>): Promise<unknown> {
+  return valkey.command('HLEN', 'easegress:sale:{default/Filter/room}:tickets');
+}
