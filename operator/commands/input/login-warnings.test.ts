@@ -75,22 +75,8 @@ describe('validate', () => {
 
   it.each<[RegExp, Mapping[]]>([
     [/^warning .*sessionDuration: .*disabled.*maxSessionDuration/, site([login({ sessionDuration: '8h' })])],
-    [/^warning spec.filters\[0\].discovery: anybody .* accounts.google.com.*AnyAccountAdmitted/, site([login(google)])],
-    [/^warning spec.beforePipeline.filters\[0\].discovery: anybody/, site([], { outer: [login(google)] })],
-    [
-      /^warning .*authorizationEndpoint: anybody .* github.com/,
-      [
-        secret,
-        pipeline('alone', [
-          login({
-            discovery: undefined,
-            authorizationEndpoint: 'https://github.com/a',
-            tokenEndpoint: 'https://github.com/t',
-            userinfoEndpoint: 'https://api.github.com/user',
-          }),
-        ]),
-      ],
-    ],
+    [/^error spec.rules\[0\].paths\[0\]: anybody .* accounts.google.com.*AnyAccountAdmitted/, site([login(google)])],
+    [/^error .*spec.beforePipeline.filters\[0\].discovery` of GlobalFilter/, site([], { outer: [login(google)] })],
     [
       /^warning .*jwt: the keys of www.googleapis.com/,
       site([validator({ jwt: { jwksUrl: 'https://www.googleapis.com/oauth2/v3/certs' } })]),
@@ -200,15 +186,22 @@ describe('validate', () => {
   });
 });
 
-describe('the warning that strangers are admitted', () => {
+describe('the error that strangers are admitted', () => {
   const actions = 'https://token.actions.githubusercontent.com';
   const github = { issuer: actions, jwksUrl: `${actions}/.well-known/jwks`, audiences: ['deploy'] };
   const entraKeys = { jwksUrl: 'https://login.microsoftonline.com/corp.example/discovery/v2.0/keys', audiences: ['a'] };
   const googleKeys = { jwksUrl: 'https://www.googleapis.com/oauth2/v3/certs', audiences: ['shop'] };
+  const everybody = { sub: { regexp: '.*' } };
+  const atGitHub = login({
+    discovery: undefined,
+    authorizationEndpoint: 'https://github.com/a',
+    tokenEndpoint: 'https://github.com/t',
+    userinfoEndpoint: 'https://api.github.com/user',
+  });
   const is = (claim: string, value = 'x') => ({ [claim]: { values: [value] } });
   const jwt = (fields: Mapping, conditions: Mapping = {}) => validator({ jwt: { ...fields, claims: conditions } });
-  const warnedFields = async (objects: Mapping[]) =>
-    (await findingsOf(objects)).flatMap((text) => /filters\[\d\]\.(\S+): .*AnyAccountAdmitted/.exec(text)?.[1] ?? []);
+  const openFields = async (objects: Mapping[]) =>
+    (await findingsOf(objects)).flatMap((text) => /filters\[\d\]\.(\S+)` .*AnyAccountAdmitted/.exec(text)?.[1] ?? []);
 
   it.each<[string, string, Mapping[]]>([
     ['an issuer and an audience', 'jwt.issuer', [jwt(github)]],
@@ -216,6 +209,8 @@ describe('the warning that strangers are admitted', () => {
     ['access tokens', 'oauth2.jwt.issuer', [validator({ oauth2: { jwt: github } })]],
     ['one of several issuers', 'jwt.issuers[1].issuer', [jwt({ issuers: [issuer('a'), github] })]],
     ["a login's bearer tokens", 'jwt.issuer', [login({ bearer: 'check' }), jwt(github)]],
+    ['any branch', 'jwt.issuer', [jwt(github, { ref: { regexp: '.*' } })]],
+    ['a login without OpenID Connect', 'authorizationEndpoint', [atGitHub]],
     ['a branch and an environment', 'jwt.issuer', [jwt(github, { ...is('ref'), ...is('environment') })]],
     ['any subject on a branch', 'jwt.issuer', [jwt(github, { sub: { regexp: ':ref:refs/heads/main$' } })]],
     ['a condition on the same issuer', 'jwt.issuer', [jwt(github), claims(is('iss', actions))]],
@@ -230,12 +225,12 @@ describe('the warning that strangers are admitted', () => {
       'discovery',
       [login({ ...google, bearer: 'check' }), jwt(github, is('sub'))],
     ],
-  ])('is given for %s', async (_, field, filters) => expect(await warnedFields(site(filters))).toEqual([field]));
+  ])('is given for %s', async (_, field, filters) => expect(await openFields(site(filters))).toEqual([field]));
 
   it('is given on an Ingress for the route that lacks the rule', async () => {
     const pipelines = [pipeline('ci', [jwt(github)]), pipeline('rule', [claims(is('repository'))])];
-    expect(await warnedFields(tools({ 'a.test': 'ci,rule' }, ...pipelines))).toEqual([]);
-    expect(await warnedFields(tools({ 'a.test': 'ci,rule', 'b.test': 'ci' }, ...pipelines))).toEqual(['jwt.issuer']);
+    expect(await openFields(tools({ 'a.test': 'ci,rule' }, ...pipelines))).toEqual([]);
+    expect(await openFields(tools({ 'a.test': 'ci,rule', 'b.test': 'ci' }, ...pipelines))).toEqual(['jwt.issuer']);
   });
 
   it('is given if the earlier condition belongs to another branch of the flow', async () => {
@@ -244,10 +239,13 @@ describe('the warning that strangers are admitted', () => {
       { filter: 'check' },
       { filter: 'proxy' },
     ];
-    expect(await warnedFields(site([token({ claims: admins }), jwt(github)], { flow }))).toEqual(['jwt.issuer']);
+    expect(await openFields(site([token({ claims: admins }), jwt(github)], { flow }))).toEqual(['jwt.issuer']);
   });
 
   it.each<[string, Mapping[], Mapping[]?]>([
+    ['tokens of everybody', [jwt(github, everybody)]],
+    ['a login for everybody', [claims(everybody)], [login(google)]],
+    ['every account at GitHub', [atGitHub, claims({ id: { regexp: '.*' } })]],
     ['a repository', [jwt(github, is('repository'))]],
     ['a pattern for one owner', [jwt(github, { sub: { regexp: '^repo:shop/' } })]],
     ['a later rule', [claims(is('repository_owner_id'))], [jwt(github)]],

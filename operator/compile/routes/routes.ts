@@ -33,6 +33,7 @@ import {
 import { hasErrors, notFound } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
 import { routeWarnings } from './route-warnings.ts';
+import { closedToStrangers } from './strangers.ts';
 import { lostHosts } from '../tenancy/hosts.ts';
 import { tenantsFormat, withTenantsFormat } from '../tenancy/log-formats.ts';
 import { compileTracing } from './tracing.ts';
@@ -111,11 +112,16 @@ function compileServer(
   const owner = `HTTPServer/${source.origin.namespace}/${source.origin.name}`;
   const units: CompiledUnit[] = [];
   const rules: CompiledUnit[] = [];
+  const outer = [global.state?.before ?? null];
   for (const rule of spec.rules) {
     const configured =
       openContent(read, server, rule, global.open) ??
       validatedContent(read, server, rule, { open: global.open, units, diagnostics });
-    const paths = configured.paths.map((path) => withTenantsFormat(read, source.origin, path));
+    const paths = configured.paths.map((path, index) => {
+      const place = { object: source.origin, path: `spec.rules[${rule.index}].paths[${rule.paths[index]?.index}]` };
+      const guarded = closedToStrangers(read, path, { outer, place, found: diagnostics });
+      return withTenantsFormat(read, source.origin, guarded);
+    });
     const content = { ...configured, paths, hosts: lost === null ? configured.hosts : [...lost.left(rule)] };
     // A rule without hosts would match all of them.
     if (lost !== null && content.hosts.length === 0) continue;

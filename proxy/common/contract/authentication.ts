@@ -27,9 +27,11 @@ export interface Authentication {
   readonly judgedClaims?: readonly string[];
   /**
    * The claims on which the filter has a condition that strangers cannot meet. Finding them runs the user's regular
-   * expressions, so this is a function that only `easegress validate` calls.
+   * expressions, so this is a function that is only called for routes with an open provider.
    */
   readonly restrictingClaims?: () => readonly string[];
+  /** The claims whose condition is the pattern `.*`. For the subject, that says that everybody is meant to pass. */
+  readonly openClaims?: readonly string[];
   /** The filter's providers that anybody can join. All of their users pass, unless a condition on a claim refuses them. */
   readonly openProviders?: readonly OpenProvider[];
   /** The only host on which its logins work. */

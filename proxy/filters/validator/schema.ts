@@ -23,7 +23,7 @@ import {
 } from './jwt-schema.ts';
 import { checkOAuth2, defaultCacheDuration, oauth2Schema } from './oauth2-schema.ts';
 import { resourceMetadataSchema } from './resource-metadata-schema.ts';
-import { restrictingClaimsOf } from './strangers.ts';
+import { openClaimsOf, restrictingClaimsOf } from './strangers.ts';
 import { checkUserData, checkUserFile } from './user-lists.ts';
 import { headerValuesSchema } from './values-schema.ts';
 
@@ -95,6 +95,7 @@ export const validatorSchema = defineFilterSchema({
     judgedClaims: Object.keys(fields.claims ?? {}),
     restrictingClaims: () =>
       [fields, fields.jwt, fields.oauth2?.jwt].flatMap((part) => restrictingClaimsOf(part?.claims)),
+    openClaims: [fields, fields.jwt, fields.oauth2?.jwt].flatMap((part) => openClaimsOf(part?.claims)),
     openProviders: issuersIn(fields).flatMap(({ path, spec: one }) => openTokenSourceOf(one, path) ?? []),
   }),
   summary(fields) {

@@ -1,5 +1,5 @@
 // Anybody can get a valid token from providers such as Google or GitHub Actions. This file decides which conditions on claims
-// keep such strangers out, so that `easegress validate` can warn of a route that has no such condition.
+// keep such strangers out, so that the operator can close a route that has no such condition.
 
 import { openIssuerOf } from '#proxy/toolkit/credentials/open-providers.ts';
 import type { ValuesSpec } from './values-schema.ts';
@@ -28,4 +28,8 @@ export function restrictingClaimsOf(conditions: Readonly<Record<string, ValuesSp
     const acceptsOpenIssuer = claim === 'iss' && accepted.values.some((issuer) => openIssuerOf(issuer) !== null);
     return commonClaims.has(claim) || acceptsOpenIssuer || valuesOfStrangers.some(compileValues(accepted)) ? [] : claim;
   });
+}
+
+export function openClaimsOf(conditions: Readonly<Record<string, ValuesSpec>> = {}): string[] {
+  return Object.keys(conditions).filter((claim) => conditions[claim]?.regexp === '.*');
 }

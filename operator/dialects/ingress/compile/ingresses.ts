@@ -21,12 +21,13 @@ import { seniority } from '#operator/compile/tenancy/areas.ts';
 import { hostRefusal, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { withTenantsFormat } from '#operator/compile/tenancy/log-formats.ts';
 import { autoCertUnits } from './auto-cert.ts';
-import { type Cover, covered } from '#operator/compile/pipelines/global-filters.ts';
+import { covered } from '#operator/compile/pipelines/global-filters.ts';
 import { certificateOfSecret, unitName } from '#proxy/common/contract/units/names.ts';
 import { attachmentsOf, pipelineChain } from './attached.ts';
 import { ingressBackend, isOwnBackend, ownBackend } from './backends.ts';
 import { anyHost, challengeKey, hostMatches, type HostPath, hostsOfIngress } from './claims.ts';
 import { servedCell } from './class.ts';
+import { closedToStrangers } from '#operator/compile/routes/strangers.ts';
 import { withForeignProtections } from './foreign.ts';
 import { competingRoutes } from './hooks.ts';
 import {
@@ -88,6 +89,8 @@ function compileIngress(
   let nginx: NginxRoutes | null = null;
   const { cover, own, diagnostics: unattached } = attachmentsOf(read, source.origin, spec);
   const diagnostics = [...parsed.diagnostics, ...unattached, ...found];
+  const check = { place: { object: source.origin, path: 'spec.rules' }, found: diagnostics };
+  const guarded = (path: PathContent): PathContent => closedToStrangers(read, covered(path, cover), check);
   const rules: CompiledUnit[] = [];
   const fallback = spec.nginx === null ? fallbackOf(spec, backends) : null;
   const winners = new Set<string>();
@@ -122,7 +125,7 @@ function compileIngress(
     }
     served += made.contents.length;
     for (const winner of [...Object.values(share.lost), share.fallbackLost]) if (winner !== null) winners.add(winner);
-    rules.push(...ruleUnits(read, parsed, { host, share, cover, ...made }));
+    rules.push(...ruleUnits(read, parsed, { host, share, guarded, ...made }));
     diagnostics.push(...conflicts(read, parsed, share, { host, paths }), ...serverFindings(read, parsed, host));
     diagnostics.push(...routeFindings(read, parsed, host, kept));
     diagnostics.push(...hostTlsFindings(read, host, share, { object: source.origin, path: 'spec.rules' }));
@@ -162,15 +165,19 @@ function ruleUnits(
   {
     host,
     share,
-    cover,
+    guarded,
     contents,
     leaving,
     www,
-  }: RulePaths & { readonly host: string; readonly share: HostMember; readonly cover: Cover },
+  }: RulePaths & {
+    readonly host: string;
+    readonly share: HostMember;
+    readonly guarded: (path: PathContent) => PathContent;
+  },
 ): CompiledUnit[] {
   const hosts = namesOf(host, share);
   const wrap = (inner: PathContent): PathContent => {
-    const path = covered(inner, cover);
+    const path = guarded(inner);
     return path.through === undefined || path.rewriteTarget === '' ? path : { ...path, rewritesLast: true };
   };
   const unitOf = (name: string, adapt: (path: PathContent, inner: PathContent) => PathContent): CompiledUnit => {

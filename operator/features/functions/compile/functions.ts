@@ -14,6 +14,8 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { lostByAge } from '#operator/compile/routes/age-warnings.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { strangerErrors } from '#operator/compile/routes/strangers.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { anyHost } from '#operator/dialects/ingress/compile/claims.ts';
 import type { HostMember } from '#operator/dialects/ingress/compile/hosts.ts';
 import type { IngressPort } from '#operator/dialects/ingress/compile/listeners.ts';
@@ -76,7 +78,15 @@ function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeli
     diagnostics.push(...(isLost ? found.map(asRouteConflict) : found));
     if (share === null) continue;
     const tag = tags.get(entry.host) ?? '';
-    const base = { ...openPath, pipeline, setHeaders: tag === '' ? {} : { [tagHeader]: tag } };
+    const { pipelineRef } = object.spec.route;
+    const own = pipelineRef === undefined ? null : unitName('pipeline', object.namespace, pipelineRef.name);
+    const strangers = strangerErrors(read, [own], { object: source.origin, path: entry.field });
+    diagnostics.push(...strangers);
+    const base = {
+      ...openPath,
+      pipeline: strangers.length === 0 ? pipeline : null,
+      setHeaders: tag === '' ? {} : { [tagHeader]: tag },
+    };
     const paths = [...ownPath(object, share, base), ...pathByName(read, object, base)];
     units.push(...memberRules(read, source, { entry, share, paths }));
     diagnostics.push(...conflicts(read, object, entry, share));

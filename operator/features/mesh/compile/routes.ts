@@ -2,6 +2,7 @@
 // service. Their rules run in the callers' sidecars. Only sidecars that intercept tell ports apart, take consumer routes
 // and run Pipelines. Parents that are not in the mesh may belong to another one, and are ignored.
 
+import { closedToStrangers } from '#operator/compile/routes/strangers.ts';
 import { diagnostic, type Diagnostic, type Statement, withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { Origin, PathContent } from '#proxy/common/contract/units/units.ts';
@@ -89,7 +90,10 @@ export const meshRouteCell: CellKind<MeshRoute | null> = {
         const place = { scheme: 'http', port: at ?? 80, gateway: '' } as const;
         const matches = matchesOf(route).matches.map(({ rule, conditions }) => ({
           conditions,
-          targets: actions.of(rule, place),
+          targets: actions.of(rule, place).map((target) => {
+            const check = { place: { object: source.origin, path: `spec.rules[${rule}]` }, found: findings };
+            return closedToStrangers(read, target, check);
+          }),
         }));
         pipelines.push(...actions.units);
         if (at !== null || !isIntercepted) reported.push(actions);

@@ -23,6 +23,7 @@ import { reachOf } from '#operator/compile/tenancy/servers.ts';
 import { optionalText } from '#operator/compile/pipelines/values.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { strangerErrors } from '#operator/compile/routes/strangers.ts';
 import { filtersOf } from '#operator/compile/routes/route-checks.ts';
 
 /** Whether the cluster has one proxy, with a persistent volume for SQLite stores. Key: ``. */
@@ -114,7 +115,11 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
   }
   for (const [index, { when, pipeline }] of spec.rules.entries()) {
     const key = `${origin.namespace}/${pipeline}`;
-    service.pipelines[when.packetType] = unitName('pipeline', key);
+    const place = { object: origin, path: `spec.rules[${index}].pipeline` };
+    const strangers = strangerErrors(read, [unitName('pipeline', key)], place);
+    found.push(...strangers);
+    // No unit has the second name, so the packets are refused as for a missing pipeline.
+    service.pipelines[when.packetType] = unitName('pipeline', key, ...(strangers.length === 0 ? [] : ['closed']));
     const state = read.get(pipelineStateCell, `Pipeline/${key}`);
     found.push(...idleFilters(read, origin, spec.rules, index));
     if (state === 'sound') continue;
@@ -126,7 +131,7 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
             'PipelineInvalid',
             hasErrors(`Pipeline ${key}`, read.get(pipelineCell, `Pipeline/${key}`).diagnostics, effect),
           ] as const);
-    found.push(diagnostic(code, origin, `spec.rules[${index}].pipeline`, fault));
+    found.push(diagnostic(code, origin, place.path, fault));
   }
   if (files === null) return null;
   if (spec.store?.sqlite !== undefined) return hasVolume(read, origin, found) ? { ...service, sqlite: true } : null;

@@ -48,12 +48,13 @@ export const protectionDiagnostics = {
     remedy: 'Move the filter before the one that calls the server. In a GlobalFilter, use `beforePipeline`.',
   },
   AnyAccountAdmitted: {
-    severity: 'warning',
+    severity: 'error',
+    isTransient: true,
     title: 'Login or Validator admits anybody',
     cause:
-      'An OIDCAdaptor or a Validator trusts a provider that anybody can join, such as Google or GitHub Actions, or the keys that all tenants of Entra ID share. No filter of the route has a condition on a claim that keeps strangers out. Conditions that anybody can meet do not count, such as those on `aud`, `email_verified` or the name of a branch. Only `easegress validate` reports this.',
+      'An OIDCAdaptor or a Validator trusts a provider that anybody can join, such as Google or GitHub Actions, or the keys that all tenants of Entra ID share. No filter of the route has a condition on a claim that keeps strangers out, so the route answers 503. Conditions that anybody can meet do not count, such as those on `aud`, `email_verified` or the name of a branch.',
     remedy:
-      'Require your own accounts, domain or repository in `jwt.claims`, or in a Validator with `claims` after the login. For Entra ID, set `issuer` to the issuer of your tenant.',
+      "Require your own accounts, domain or repository in `jwt.claims`, or in a Validator with `claims` after the login. For Entra ID, set `issuer` to the issuer of your tenant. To admit everybody on purpose, write `sub: { regexp: '.*' }` in `claims`.",
   },
   PipelineNeverResponds: {
     severity: 'warning',

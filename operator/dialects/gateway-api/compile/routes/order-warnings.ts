@@ -1,6 +1,7 @@
-// Lists what runs before the backends of a route on one listener, for the warnings about filters in the wrong order.
+// Lists what runs before the backends of a route on one listener, for findings that depend on all of its filters.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
@@ -56,14 +57,32 @@ const ruleOrderCell: CellKind<readonly string[]> = {
   same: sameValue,
   compute(key, read) {
     const [chain, parent, name = ''] = JSON.parse(key) as [RouteChain, string?, string?];
-    const holder = parent === undefined ? null : (read.get(objects, parent) as Parsed<'Gateway'> | null);
-    if (holder === null) return chainProblems(read, chain);
-    const listener = holder.object?.spec.listeners.find((one) => one.name === name.split('/').at(-1));
-    const outer = (listener?.filters?.requests ?? []).flatMap((filter) =>
-      filter.type === 'ExtensionRef' ? keysOf(filter.extensionRef, holder.source.origin) : [],
-    );
+    if (parent === undefined) return chainProblems(read, chain);
+    const outer = read.get(listenerObjectsCell, `${parent} ${name}`);
     // The filters of a listener run before the route is known, and so get every preflight.
     return chainProblems(read, { before: [...outer, ...chain.before], backend: chain.backend });
+  },
+};
+
+/** The pipeline units of the Pipelines and Filters among a listener's filters. */
+export function listenerPipelines(read: Reader, { hasFilters, parent, name }: ServedListener): string[] {
+  const keys = hasFilters === true ? read.get(listenerObjectsCell, `${parent} ${name}`) : [];
+  return keys.map((key) => unitName('pipeline', key.replace(/^Pipeline\//, '')));
+}
+
+/** The keys of the Pipelines and Filters among a listener's filters. Key: its `parent` and `name`, with a space between. */
+const listenerObjectsCell: CellKind<readonly string[]> = {
+  name: 'listener-objects',
+  level: levels.holders,
+  same: sameValue,
+  compute(key, read) {
+    const [parent = '', name = ''] = key.split(' ');
+    const holder = read.get(objects, parent) as Parsed<'Gateway'> | null;
+    if (holder === null) return [];
+    const listener = holder.object?.spec.listeners.find((one) => one.name === name.split('/').at(-1));
+    return (listener?.filters?.requests ?? []).flatMap((filter) =>
+      filter.type === 'ExtensionRef' ? keysOf(filter.extensionRef, holder.source.origin) : [],
+    );
   },
 };
 

@@ -23,6 +23,7 @@ import { targetsWithPolicies } from '#operator/compile/backend-policies/merge.ts
 import { portOfListener, scopeOfUnit, objectUnit } from '#proxy/common/contract/units/names.ts';
 import { listenerCover, listenerTargets } from '../gateways/filter-targets.ts';
 import { backendIdentity } from '../gateways/client-certificate.ts';
+import { closedToStrangers } from '#operator/compile/routes/strangers.ts';
 import { listenerFiltersOwner } from '../gateways/listener-filters.ts';
 import { serviceParents, type ServiceParents } from '../hooks.ts';
 import { hostMatchOf } from '../hostnames.ts';
@@ -33,7 +34,7 @@ import { matchesOf, type RouteObject } from './matches.ts';
 import { challengeRefusal, type HostShare, hostVerdict } from './route-hosts.ts';
 import { RuleActions } from './rule-actions.ts';
 import { forwardsUnchanged, isSolver } from './solvers.ts';
-import { ruleOrderWarnings } from './order-warnings.ts';
+import { listenerPipelines, ruleOrderWarnings } from './order-warnings.ts';
 
 type ParsedRoute = Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>;
 
@@ -47,8 +48,8 @@ interface Compiling {
   readonly excess: Diagnostic | null;
   /** Collects the listeners on which the route serves requests. */
   readonly serving: Set<ServedListener>;
-  /** Collects the rules that a protection of another controller closes on any listener, with the reason. */
-  readonly foreign: Map<number, string>;
+  /** Collects the rules that are closed on any listener for a missing protection, with the reason. */
+  readonly closedRules: Map<number, string>;
 }
 
 /** Each match has a path for each backend on each listener. */
@@ -84,7 +85,7 @@ export const routeCell: CellKind<Output> = {
       diagnostics,
       excess,
       serving: new Set(),
-      foreign: new Map(),
+      closedRules: new Map(),
     };
     const byUnit = Map.groupBy(attachment.listeners, ({ listener }) => listener.unit);
     const units = [...byUnit].flatMap(([unit, listeners]) => [
@@ -219,18 +220,33 @@ function coveredPaths(compiling: Compiling, listener: ServedListener, share: Hos
     const found = foreignFindings(compiling.read, compiling.parsed.source.origin, listener, rule);
     compiling.diagnostics.push(...found);
     const error = found.find(({ severity }) => severity === 'error');
-    if (error !== undefined) compiling.foreign.set(index, error.message);
+    if (error !== undefined) compiling.closedRules.set(index, error.message);
     return error !== undefined;
   });
-  return pathsOf(compiling, listener, share, closed).map((path) => covered(path, cover));
+  const outer = listenerPipelines(compiling.read, listener);
+  const guard = (path: PathContent, rule: number): PathContent => {
+    const found: Diagnostic[] = [];
+    const place = { object: route.origin, path: `spec.rules[${rule}]` };
+    const guarded = closedToStrangers(compiling.read, covered(path, cover), { outer, place, found });
+    compiling.diagnostics.push(...found);
+    if (found[0] !== undefined) compiling.closedRules.set(rule, found[0].message);
+    return guarded;
+  };
+  return pathsOf(compiling, listener, share, { closed, guard });
 }
 
-/** The paths of a route on one listener. `closed` is indexed by the position of the rule. */
+/** Both take the position of a rule. */
+interface Protections {
+  readonly closed?: readonly boolean[];
+  readonly guard?: (path: PathContent, rule: number) => PathContent;
+}
+
+/** The paths of a route on one listener. */
 function pathsOf(
   { read, route, actions, excess }: Compiling,
   listener: ServedListener,
   share: HostShare,
-  closed: readonly boolean[] = [],
+  { closed = [], guard = (path) => path }: Protections = {},
 ): PathContent[] {
   const { scheme, port } = listener;
   const gateway = backendIdentity(read, listener.gateway);
@@ -243,7 +259,7 @@ function pathsOf(
     const targets = actions.of(rule, place);
     return share.closed || closed[rule] === true || excess !== null
       ? [path]
-      : targets.map((target) => ({ ...path, ...target }));
+      : targets.map((target) => guard({ ...path, ...target }, rule));
   });
 }
 
@@ -285,7 +301,7 @@ export function certificateNamespaces(namespace: string, listeners: readonly Att
 }
 
 function factsOf(
-  { route, actions, excess, serving, foreign }: Compiling,
+  { route, actions, excess, serving, closedRules }: Compiling,
   attachment: RouteAttachment,
   mesh: ServiceParents | null,
 ): RouteFacts {
@@ -295,7 +311,7 @@ function factsOf(
   const { matches, diagnostics } = matchesOf(route);
   const invalid = [
     ...problems.filter((problem) => problem.type === 'Accepted'),
-    ...Array.from(foreign, ([rule, message]) => ({ rule, ...unsupported(message) })),
+    ...Array.from(closedRules, ([rule, message]) => ({ rule, ...unsupported(message) })),
   ];
   const [first] = [
     ...[fault, excess?.message ?? null, ...rules.map((rule) => rule.fault)].flatMap((message) =>
