@@ -101,7 +101,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const identity = await openIdentity(settings, deps);
   const hosts = await openHostRecord(settings, deps);
   const objects = await openSource(settings, compiling, deps);
-  const recorded = hosts?.join(objects) ?? { source: objects };
+  const recorded = { ...(hosts?.join(objects) ?? { source: objects }), readsCluster: deps.cluster !== null };
   let fleet: OpenedFleet | null = null;
   const fleetKnown = (): boolean => replica.elected === null || fleet?.peers?.complete === true;
   const { cluster: inCluster, ...writing } = openStatusWriting(settings, fleetKnown, deps);

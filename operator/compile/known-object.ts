@@ -38,10 +38,10 @@ export function readObject(object: RawObject, before: KnownObject | null, option
   return content === former ? before : parse({ ...raw, ...content }, options);
 }
 
-/** Whether two versions of an object differ in nothing but their labels and their resourceVersion. */
+/** Whether two versions of an object differ in nothing but their labels, their resourceVersion and `outdated`. */
 export function isMetadataEdit(before: KnownObject, after: KnownObject): boolean {
   const rest = ({ raw, object, diagnostics }: KnownObject) => [
-    { ...contentOf(raw), labels: null, version: raw.version === undefined },
+    { ...contentOf(raw), labels: null, outdated: null, version: raw.version === undefined },
     { ...object, labels: object === null },
     diagnostics,
   ];
@@ -63,6 +63,7 @@ function contentOf(raw: RawObject) {
     ...(refusedEdit && { refusedEdit }),
     ...(version !== undefined && { version }),
     ...(unread && { unread }),
+    ...(raw.outdated && { outdated: raw.outdated }),
     ...(unreadInputs && { unreadInputs }),
   };
 }

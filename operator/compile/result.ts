@@ -78,6 +78,8 @@ export interface ContentReference {
   readonly title: string;
   readonly version: string;
   readonly isUnread: boolean;
+  /** The units have the former content, because the newest version has not been read yet. */
+  readonly isOutdated: boolean;
 }
 
 /** The claim that holds a host, or will once it is recorded. */

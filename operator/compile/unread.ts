@@ -22,7 +22,7 @@ export function placeholderFor(read: Reader, referrer: ObjectKey, target: Object
   return isUnreadFor(read, keyOf(referrer), raw) ? placeholderOf(keyOf(referrer)) : null;
 }
 
-/** Content is also unread for a single referrer that has waited in vain for its new version (held-objects.ts). */
+/** Content is also unread for a single referrer that was created or edited while the content was outdated. */
 function isUnreadFor(read: Reader, referrer: string, target: RawObject): boolean {
   return target.unread === true || read.get(objects, referrer)?.raw?.unreadInputs?.includes(keyOf(target)) === true;
 }
@@ -54,6 +54,7 @@ const referenceCell: CellKind<ContentReference | null> = {
       title: titleOf(raw),
       version: raw.version ?? '',
       isUnread: isUnreadFor(read, referrer, raw),
+      isOutdated: raw.outdated === true,
     };
   },
 };

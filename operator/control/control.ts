@@ -70,6 +70,8 @@ export interface ControlPart {
 export interface ControlOptions {
   /** The control plane takes ownership and disposes of it. */
   readonly source: ObjectSource;
+  /** The source is a cluster's. */
+  readonly readsCluster?: boolean;
   readonly log: Log;
   readonly compiling: CompilerOptions;
   readonly extend: (core: ControlCore) => Promise<readonly ControlPart[]>;
@@ -87,13 +89,13 @@ export interface ControlOptions {
 
 /** Resolves when the initial compile has been published. */
 export async function startControl(options: ControlOptions): Promise<Control> {
-  const { source, compiling, log, print, signal, writing, observer, onHostClaims } = options;
+  const { source, compiling, log, print, signal, writing, observer, onHostClaims, readsCluster = false } = options;
   const { kinds } = compiling;
   await using run = new AsyncDisposableStack();
   run.use(logBugsTo(log));
   const store = createStore();
   const compiler = createCompiler(containingBugs(compiling));
-  const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
+  const sessions = new Sessions({ log, build, readsCluster, onAcks: (acks, units) => loop.acked(acks, units) });
   // An extension can ask for a refresh while later extensions are still starting, before the reporter exists. That
   // request is dropped, because the initial compile computes the status of every object.
   let isReporting = false;
@@ -107,14 +109,9 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     statuses: added.flatMap(({ status }) => status ?? []),
     now: () => writing?.wallClock() ?? Date.now(),
     stored: (key) => writer?.stored(key) ?? [],
-    waits: source.waits,
   });
-  source.onWait = (key) => contain({ work: 'feature', feature: 'status' }, () => refresh([key]));
-  const objectOf = (key: string) => store.get(key) ?? source.waits?.get(key)?.object;
   const writers = added.flatMap((part) => part.writer ?? []);
-  const writer: StatusWriter | null = run.use(
-    writing?.start({ get: objectOf }, { statuses, kinds, writers, observer }) ?? null,
-  );
+  const writer: StatusWriter | null = run.use(writing?.start(store, { statuses, kinds, writers, observer }) ?? null);
   const timer = (ms: number, fn: () => void): (() => void) => systemClock.timer(ms, fn);
   const reporter = run.use(
     startReporter({

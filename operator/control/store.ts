@@ -184,6 +184,7 @@ function meaning(object: RawObject): readonly unknown[] {
     object.hitBug === true,
     object.version ?? '',
     object.unread ?? false,
+    object.outdated ?? false,
     object.unreadInputs ?? null,
   ];
 }

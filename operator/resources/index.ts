@@ -23,12 +23,8 @@ import { readBounded } from './validation/regexp-bounds.ts';
 import { secretKind } from './builtin/secret.ts';
 import { serviceKind } from './builtin/service.ts';
 import { pemFileUses, readWithPemFiles } from './http-server/pem-files.ts';
-import { partsAt } from './parts.ts';
-import { filterParts, filterProtections } from './pipeline/filter-parts.ts';
 
 export const ownGroup = 'easegress.megaease.com';
-
-const ipFilterPaths = ['ipFilter', 'rules.ipFilter', 'rules.paths.ipFilter'];
 
 const ownKinds: readonly ResourceKind[] = [
   {
@@ -46,14 +42,6 @@ const ownKinds: readonly ResourceKind[] = [
     references: (object) => [...certificateReferences(object), ...configMapsIn(object.spec, object.namespace)],
     sources: (spec) => [...pemFileUses(spec), ...sourcesIn(httpServerKind.schema, spec)],
     namedObjects: namedByServer,
-    parts: ({ spec }) =>
-      partsAt(
-        spec,
-        ...['host', 'hostRegexp', 'hosts'].map((field) => `rules.${field}`),
-        ...['path', 'pathPrefix', 'pathRegexp', 'backendPool'].map((field) => `rules.paths.${field}`),
-        ...ipFilterPaths,
-      ),
-    protections: ({ spec }) => partsAt(spec, ...ipFilterPaths.map((path) => `${path}.*`)),
     explain: {
       hosts: (spec) =>
         entries(spec['rules']).flatMap((rule) => [rule['host'], ...entries(rule['hosts']).map(({ value }) => value)]),
@@ -78,8 +66,6 @@ function withFilters(kind: ResourceKind, read: (spec: Mapping, at: FieldPath) =>
     read: ({ spec }) => readBounded(spec, () => read(spec, ['spec'])),
     references: ({ spec, namespace }) => configMapsIn(spec, namespace),
     sources: (spec) => filterSources(kind.kind, spec),
-    parts: filterParts,
-    protections: filterProtections,
   };
 }
 

@@ -86,10 +86,6 @@ export interface ResourceKind {
   readonly closed?: (object: RawObject) => readonly ClosedForm[];
   /** The routes of other objects would be less protected without such an object, so compile never leaves one out. */
   readonly protectsOthers?: true;
-  /** Its hosts, paths, targets and filters (parts.ts). If set, deleting such an object never overtakes its replacement. */
-  readonly parts?: (object: RawObject) => readonly string[];
-  /** The object's parts that may refuse requests, such as a login, named without their settings (parts.ts). */
-  readonly protections?: (object: RawObject) => readonly string[];
   /** The annotations that compile uses. Default: none. */
   readonly usedAnnotations?: (all: RawObject['annotations']) => RawObject['annotations'];
   /** Keys of the Secrets and ConfigMaps to fetch, besides the Secrets in `sources`. */

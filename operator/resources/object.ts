@@ -44,6 +44,8 @@ export interface RawObject extends ObjectKey {
   readonly version?: string;
   /** The object exists in this `version`, but the API server does not return it. `spec` is then empty. */
   readonly unread?: true;
+  /** This is a Secret's or ConfigMap's former content. A newer version exists, and has not been read yet. */
+  readonly outdated?: true;
   /** The keys of Secrets and ConfigMaps whose outdated content must not be used with this version of the object. */
   readonly unreadInputs?: readonly string[];
   /** Errors of the newest version, if this previous one is served instead. */

@@ -39,11 +39,9 @@ function joined(
 ): ObjectSource {
   let stop = (): void => undefined;
   return {
-    waits: source.waits,
     start(listener: (events: readonly ObjectEvent[]) => void) {
       const emit = (): void => listener([{ type: 'upsert', object: secretOf(kept.pair) }]);
       emit();
-      source.onWait = (key) => this.onWait?.(key);
       stop = kept.onChange(emit);
       return source.start(listener);
     },

@@ -19,7 +19,6 @@ import type { ObjectSource } from '#operator/control/sources/object-event.ts';
 import { withCompiledPolicies } from '#operator/control/sources/rego/compiled-policies.ts';
 import type { OperatorDeps } from './deps.ts';
 import { withDefaultCertificate } from './open-default-certificate.ts';
-import { classNamespaceOf } from '#operator/resources/pipeline/global-filter.ts';
 
 /** The users' objects, with their policies compiled and with the default certificate if the fleet needs one. */
 export async function openSource(
@@ -27,12 +26,10 @@ export async function openSource(
   compiling: CompilerOptions,
   deps: OperatorDeps,
 ): Promise<ObjectSource> {
-  const { client, cluster, log } = deps;
+  const { client, cluster } = deps;
   if (client === null || cluster === null) return folderSource(settings.files, containingBugs(compiling));
-  const classNamespace = classNamespaceOf(settings.podNamespace);
-  const objects = withCompiledPolicies(cluster, { kinds: compiling.kinds, classNamespace, clock: systemClock, log });
   const needsCertificate = compiling.portMode === 'fleet' && compiling.fleet.selfMade;
-  return needsCertificate ? withDefaultCertificate(objects, settings, { ...deps, client }) : objects;
+  return needsCertificate ? withDefaultCertificate(cluster, settings, { ...deps, client }) : cluster;
 }
 
 /** A missing mount must not be served as an empty folder: proxies would drop their configuration. */
@@ -42,7 +39,7 @@ export async function folderSource(files: string, compiling: CompilerOptions): P
     const { kinds } = compiling;
     const edits = { validateEdit: editValidator(compiling), findNeeded: neededObjects(compiling) };
     const source = withNamedFiles(fileSource(files, { kinds, ...edits }), files, kinds);
-    return withCompiledPolicies(source, 'all changes');
+    return withCompiledPolicies(source);
   } catch (error) {
     const reason = codeOf(error) || String(error);
     throw new Error(`cannot access the manifests in ${files} (${reason}); create the folder or correct --files`, {

@@ -155,7 +155,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   waitBeforeReady(runtime, log, {
     reason: 'waiting for units whose inputs the operator cannot read',
     maxMs: maxUnreadWaitMs,
-    isLacking: compareClosedUnits(runtime.unread, runtime.fleet),
+    isLacking: compareClosedUnits(() => [...runtime.unread.closedKeys, ...runtime.former.closedKeys], runtime.fleet),
   });
   if (settings.operator.length > 0) waitForSharedData(runtime, serving.sharedData, log);
   const addedNotReady = (): string | null => added.flatMap((part) => part.notReady?.() ?? [])[0] ?? null;

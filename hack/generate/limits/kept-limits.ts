@@ -1,10 +1,10 @@
 // The rows of docs/reference/limits.md about values from outside sources that a proxy or an operator keeps.
 
 import { rememberMs as consoleTokenMs } from '#operator/admin/console/access/token-sign-in.ts';
-import { maxHoldMs } from '#operator/control/sources/held-objects.ts';
+import { deadlineMs } from '#operator/control/sources/snapshots/referenced-objects.ts';
+import { maxWaitMs } from '#operator/control/sources/snapshots/snapshots.ts';
 import { freshMs as proxyTokenMs } from '#operator/fleet/identity/service-account.ts';
 import { maxCacheMs as clusterKeysMs, shortestKeepMs } from '#operator/fleet/identity/signed-token.ts';
-import { deadlineMs } from '#operator/kubernetes/watch/referenced-objects.ts';
 import { goneAfterMs, recheckPauseMs, refreshMs as dnsMs } from '#proxy/common/primitives/net/resolver.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { longWaitMs, oldAnswerMs } from '#proxy/common/process/dns/name-cache.ts';
@@ -46,8 +46,8 @@ export const keptRows = [
   [
     '[Secret or ConfigMap](../operations/availability.md#when-the-operator-cannot-read-an-object)',
     'when the API server reports a change',
-    `a new or edited object that refers to the changed one waits up to ${time(maxHoldMs)} for the new content`,
-    `the former content serves unchanged objects for ${time(deadlineMs.failing)} from the first failure, and at most ${time(deadlineMs.changed)} from the change. Then it is unread`,
+    `later changes wait up to ${time(maxWaitMs)} for the new content`,
+    `the former content serves unchanged routes for ${time(deadlineMs.failing)} from the first failure, and at most ${time(deadlineMs.changed)} from the change. Then it is unread`,
   ],
   [
     'response of a step with [`reuse`](steps.md#reusing-a-response), such as a token',

@@ -19,7 +19,7 @@ function uncompiledPolicies({ objects, keys, checked }: Input): string[] {
   const index = new PolicyIndex();
   index.apply(objects.map((object) => ({ type: 'upsert', object })));
   const uses = index.uses().filter(({ key }) => !keys.includes(keyOf(key)));
-  const owners = [...new Set(uses.flatMap((use) => use.objects))].filter((key) => checked.has(key));
+  const owners = [...new Set(uses.map(({ user }) => keyOf(user)))].filter((key) => checked.has(key));
   if (owners.length === 0) return [];
   return [`Rego policies were not compiled, because \`opa\` cannot run here (${someOf(owners, 3).join(', ')})`];
 }

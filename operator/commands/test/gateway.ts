@@ -189,7 +189,7 @@ export class TestGateway implements AsyncDisposable {
       start: (listener) => Promise.resolve(listener([...events, { type: 'synced' }])),
       [Symbol.asyncDispose]: () => Promise.resolve(),
     };
-    const source = withCompiledPolicies(fixed, 'all changes');
+    const source = withCompiledPolicies(fixed);
     return startControl({ source, compiling: compilerOptionsOf(settings), extend, log, print: () => {} });
   }
 

@@ -2,12 +2,8 @@
 
 import { afterEach, expect, it, vi } from 'vitest';
 import { rawObject } from '#test/support/fixtures/objects.ts';
-import { compilePolicies, withCompiledPolicies } from './rego/compiled-policies.ts';
+import { compilePolicies } from './rego/compiled-policies.ts';
 import { compile } from '#test/support/extensions.ts';
-import { kinds } from '#operator/startup/extensions.ts';
-import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { watchedLog } from '#test/support/logged-errors.ts';
-import type { ObjectEvent } from './object-event.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -27,34 +23,4 @@ it('reports a missing opa program for files, but not for a cluster, whose operat
     },
   ]);
   expect(await findings(true)).toEqual([]);
-});
-
-it('deletes a renamed object together with the arrival of its replacement, whose policy must be compiled first', async () => {
-  vi.stubEnv('PATH', import.meta.dirname);
-  const started = Promise.withResolvers<(events: readonly ObjectEvent[]) => void>();
-  const cluster = {
-    start: async (emit: Awaited<typeof started.promise>) => started.resolve(emit),
-    stored: vi.fn<(events: readonly ObjectEvent[]) => void>(),
-    async [Symbol.asyncDispose]() {},
-  };
-  await using source = withCompiledPolicies(cluster, {
-    kinds,
-    classNamespace: 'system',
-    clock: new FakeClock(),
-    log: watchedLog(),
-  });
-  const batches: (readonly ObjectEvent[])[] = [];
-  await source.start((events) => batches.push(events));
-  const emit = await started.promise;
-  const old = rawObject('Filter', 'old', { kind: 'Validator' });
-  const renamed = rawObject('Filter', 'new', { kind: 'OPAFilter', policy: 'package http' });
-  const rename = [
-    { type: 'upsert', object: renamed },
-    { type: 'delete', key: old },
-  ] as const;
-  emit([{ type: 'upsert', object: old }]);
-  for (const event of rename) emit([event]);
-  expect(cluster.stored).toHaveBeenCalledOnce();
-  await expect.poll(() => batches[1]).toEqual(expect.arrayContaining([...rename]));
-  expect(cluster.stored).toHaveBeenLastCalledWith(batches[1]);
 });

@@ -75,7 +75,7 @@ export class FirstLists<T extends Listing> {
   }
 
   /** Withholds the events of incomplete namespaces, and adds those of namespaces that have become complete. */
-  pass(events: readonly ObjectEvent[], awaitsReferences: (namespace: string) => boolean): readonly ObjectEvent[] {
+  pass(events: readonly ObjectEvent[]): readonly ObjectEvent[] {
     if (this.withheld.size === 0) return events;
     const passed = events.filter((event) => {
       const key = subjectOf(event);
@@ -83,7 +83,7 @@ export class FirstLists<T extends Listing> {
     });
     const incomplete = new Set([...this.unlisted].map(({ namespace }) => namespace));
     for (const [namespace, kept] of this.withheld) {
-      if (incomplete.has(namespace) || awaitsReferences(namespace)) continue;
+      if (incomplete.has(namespace)) continue;
       this.withheld.delete(namespace);
       this.leftOut.delete(namespace);
       for (const event of kept.values()) passed.push(event);

@@ -1,6 +1,6 @@
 // Reads objects from the API server, with one list-watch per kind, cluster-wide or per configured namespace. Secrets
 // and ConfigMaps are read only if referenced. `synced` is emitted once every kind has been listed and every referenced
-// object requested; an earlier compile would see half a cluster.
+// object requested; an earlier compile would see half a cluster. Later changes are emitted as whole snapshots (snapshots/).
 //
 // A forbidden or missing kind blocks the initial sync unless first-lists.ts can do without it. One log line names it and
 // the remedy. Afterwards, a read failure never causes an object to be reported as deleted: a referenced object or a
@@ -17,20 +17,18 @@ import {
   type ListWatchOptions,
 } from '#operator/kubernetes/watch/list-watch.ts';
 import { readAfterBug, readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
-import { ReferencedObjects } from '#operator/kubernetes/watch/referenced-objects.ts';
 import { troubleOf, type Trouble } from '#operator/kubernetes/watch/trouble.ts';
 import { readApiObject, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { classFilterKinds, isNeeded, isReadForClass, namespacesOf } from '#operator/resources/enabled-kinds.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
-import { keyOf, noMetadata, type ObjectKey, type RawObject, parseKey } from '#operator/resources/object.ts';
-import { referencesOf } from '#operator/resources/references.ts';
+import { keyOf, type ObjectKey, type RawObject, parseKey } from '#operator/resources/object.ts';
 import { FirstLists } from './first-lists.ts';
-import { HeldObjects } from './held-objects.ts';
-import { type ObjectEvent, type ObjectSource, type ObjectWait, subjectOf } from './object-event.ts';
+import type { ObjectEvent, ObjectSource } from './object-event.ts';
+import { buildRego } from './rego/opa-build.ts';
+import { Snapshots } from './snapshots/snapshots.ts';
 import { UnreadPolicyLists } from './unread-policies.ts';
 import { lineOf, type RequiredFailure, requiredFailures } from './watch-trouble.ts';
-import { classNamespaceOf } from '#operator/resources/pipeline/global-filter.ts';
 
 export interface KubernetesOptions extends ApiDeps {
   /** Decides which kinds, namespaces and referenced objects are read. */
@@ -54,7 +52,7 @@ export interface KubernetesSource extends ObjectSource {
   observed(key: string): Observed | undefined;
   /** Calls `listener` with the key of each object that has a new version. Returns an unsubscribe function. */
   onObserved(listener: (key: string) => void): () => void;
-  /** Each kind's watch position and last reported change; null while an object is held back. */
+  /** Each kind's watch position and last reported change; null while changes wait for their inputs. */
   versions(): ObjectVersions | null;
   /** By kind, over all namespaces. */
   counts(): ReadonlyMap<string, ListWatchCounts>;
@@ -91,21 +89,19 @@ interface KeptNamespace {
 }
 
 class ClusterSource implements KubernetesSource {
-  onWait: ObjectSource['onWait'];
   private readonly options: KubernetesOptions;
   private readonly keepsNamespaces: boolean;
   private readonly watched: Watched[] = [];
   private readonly lists: FirstLists<Watched>;
   private readonly observations = new Map<string, Observed>();
   private readonly observers = new Set<(key: string) => void>();
-  private readonly held: HeldObjects;
-  private readonly referenced: ReferencedObjects<RawObject>;
+  private readonly snapshots: Snapshots;
   private readonly running: Promise<void>[] = [];
   private readonly ended = new AbortController();
   private readonly first = Promise.withResolvers<void>();
   private outbox: ObjectEvent[] = [];
   private listener: ((events: readonly ObjectEvent[]) => void) | null = null;
-  private synced = false;
+  private isListed = false;
   private isOwnNamespaceTerminating = false;
   private readonly unreadPolicies: UnreadPolicyLists<Watched>;
 
@@ -131,31 +127,19 @@ class ClusterSource implements KubernetesSource {
         this.check();
       },
     });
-    this.referenced = new ReferencedObjects<RawObject>({
+    this.snapshots = new Snapshots({
+      reading: options.reading,
       fetch: (key, signal) => this.fetch(key, signal),
       listedVersion: (key) => this.listedVersion(parseKey(key)),
-      unread: (key, version) => ({ ...parseKey(key), ...noMetadata, spec: {}, version, unread: true }),
-      onChange: (key, value) =>
-        this.outbox.push(value === null ? { type: 'delete', key: parseKey(key) } : { type: 'upsert', object: value }),
-      settled: (key) => {
-        this.held.settled(key);
-        this.check();
-      },
       failed: (key, error) => this.unreadable(key, error),
+      build: buildRego,
+      emit: (events) => {
+        this.listener?.(events);
+        if (events.some(({ type }) => type === 'synced')) this.first.resolve();
+      },
       clock,
       random,
       reach: options.client.reach,
-    });
-    this.held = new HeldObjects({
-      referenced: this.referenced,
-      kinds: options.reading.kinds,
-      classNamespace: classNamespaceOf(ownNamespace),
-      clock,
-      log,
-      emit: (object) => this.outbox.push({ type: 'upsert', object }),
-      emitDeletion: (key) => this.outbox.push({ type: 'delete', key: parseKey(key) }),
-      flush: () => this.flush(),
-      onWait: (key) => this.onWait?.(key),
     });
     // Avoids an unhandled rejection if the source is disposed before it starts.
     this.first.promise.catch(() => undefined);
@@ -169,7 +153,7 @@ class ClusterSource implements KubernetesSource {
       for (const namespace of namespacesOf(kind, reading)) this.watch(kind, namespace);
       if (isReadForClass(kind, reading, ownNamespace)) this.watch(kind, ownNamespace, true);
     }
-    this.referenced.refer('', [...of('Secret', this.options.secrets ?? []), ...(reading.alwaysRead ?? [])]);
+    this.snapshots.alwaysRead([...of('Secret', this.options.secrets ?? []), ...(reading.alwaysRead ?? [])]);
     for (const { listWatch } of this.watched) this.running.push(listWatch.run());
     return this.first.promise;
   }
@@ -178,15 +162,9 @@ class ClusterSource implements KubernetesSource {
     this.listener = null;
     this.ended.abort();
     this.unreadPolicies[Symbol.dispose]();
-    this.referenced[Symbol.dispose]();
-    this.held[Symbol.dispose]();
     for (const { listWatch } of this.watched) listWatch[Symbol.dispose]();
     this.first.reject(new Error('the source has ended'));
-    await Promise.all(this.running);
-  }
-
-  get waits(): ReadonlyMap<string, ObjectWait> {
-    return this.held.waits;
+    await Promise.all([this.snapshots[Symbol.asyncDispose](), ...this.running]);
   }
 
   get leftOut(): ReadonlySet<string> {
@@ -194,16 +172,11 @@ class ClusterSource implements KubernetesSource {
   }
 
   get blocked(): string | null {
-    if (this.synced) return null;
+    if (this.isListed) return null;
     const { awaited } = this.lists;
     const one = awaited.find(({ listWatch }) => listWatch.trouble !== null);
     if (one === undefined) return awaited.length > 0 ? 'objects are being listed' : null;
     return lineOf(one, one.listWatch.trouble);
-  }
-
-  stored(events: readonly ObjectEvent[]): void {
-    for (const subject of events.map(subjectOf)) if (subject !== null) this.held.stored(keyOf(subject));
-    if (this.outbox.length > 0) this.flush();
   }
 
   failures(): readonly RequiredFailure[] {
@@ -211,7 +184,7 @@ class ClusterSource implements KubernetesSource {
   }
 
   unread(): readonly string[] {
-    return [...Array.from(this.referenced.unread.keys(), (key) => parseKey(key).kind), ...this.unreadPolicies.kinds];
+    return [...this.snapshots.referenced.unread.map((key) => parseKey(key).kind), ...this.unreadPolicies.kinds];
   }
 
   observed(key: string): Observed | undefined {
@@ -228,7 +201,7 @@ class ClusterSource implements KubernetesSource {
       ({ listWatch }) =>
         listWatch.version === '' && listWatch.emittedVersion !== '' && listWatch.trouble?.kind !== 'forbidden',
     );
-    if (this.held.size > 0 || listing) return null;
+    if (this.snapshots.isWaiting || listing) return null;
     const of = (pick: (one: Watched) => string): Record<string, string> =>
       Object.fromEntries(
         this.watched.map((one): [string, string] => [placeOf(one), pick(one)]).filter(([, version]) => version !== ''),
@@ -246,7 +219,7 @@ class ClusterSource implements KubernetesSource {
   }
 
   get secrets(): number {
-    return [...this.referenced.keys].filter((key) => key.startsWith('Secret/')).length;
+    return this.snapshots.referenced.keys.filter((key) => key.startsWith('Secret/')).length;
   }
 
   private watch(kind: ResourceKind, namespace: string, isForClass = false): void {
@@ -334,27 +307,18 @@ class ClusterSource implements KubernetesSource {
     this.flush();
   }
 
-  private put({ raw: read, observed }: KeptObject): void {
-    const key = keyOf(read);
-    const owner = { work: 'object', object: key } as const;
+  private put({ raw, observed }: KeptObject): void {
+    const key = keyOf(raw);
     if (observed !== null) {
       this.observations.set(key, observed);
-      for (const listener of this.observers) contain(owner, () => listener(key));
+      for (const listener of this.observers) contain({ work: 'object', object: key }, () => listener(key));
     }
-    const references = contain(
-      owner,
-      () => referencesOf(read, this.options.reading),
-      () => null,
-    );
-    // After a bug, compile keeps the previous version of the object, which needs its previous references.
-    const raw: RawObject = references === null ? { ...read, hitBug: true } : read;
-    this.held.put(raw, raw.hitBug ? null : references, this.synced);
+    this.outbox.push({ type: 'upsert', object: raw });
   }
 
-  private removed(object: ObjectKey): void {
-    const key = keyOf(object);
-    this.observations.delete(key);
-    if (!this.outlivesDeletion(object)) this.held.remove(key);
+  private removed(key: ObjectKey): void {
+    this.observations.delete(keyOf(key));
+    if (!this.outlivesDeletion(key)) this.outbox.push({ type: 'delete', key });
   }
 
   /**
@@ -369,12 +333,12 @@ class ClusterSource implements KubernetesSource {
   private referableChanged({ kind }: ResourceKind, changes: readonly Change<null>[]): void {
     for (const change of changes) {
       if (change.type === 'delete' && this.outlivesDeletion(keyOfPath(kind, change.key))) continue;
-      this.referenced.changed(`${kind}/${change.key}`, change.type === 'delete' ? null : change.version);
+      this.snapshots.referenced.changed(`${kind}/${change.key}`, change.type === 'delete' ? '' : change.version);
     }
     this.flush();
   }
 
-  private async fetch(key: string, signal: AbortSignal): Promise<{ version: string; value: RawObject }> {
+  private async fetch(key: string, signal: AbortSignal): Promise<RawObject> {
     const { client } = this.options;
     const { kind: named, namespace, name } = parseKey(key);
     const kind = this.watchOf(named, namespace)?.kind;
@@ -382,15 +346,12 @@ class ClusterSource implements KubernetesSource {
     if (kind === undefined) throw new ApiError(404, {});
     const answer = await client.request({ path: objectPath(kind, namespace, name), signal, silenceMs: fetchMs });
     const object = readApiObject(answer);
-    const { resourceVersion: version } = object.metadata;
-    return { version, value: { ...readKept(kind, object).raw, version } };
+    return { ...readKept(kind, object).raw, version: object.metadata.resourceVersion };
   }
 
   /** An object of a kind or namespace that the operator may not list counts as absent. */
-  private listedVersion({ kind, namespace, name }: ObjectKey): string | null | undefined {
-    const one = this.watchOf(kind, namespace);
-    if (one !== undefined && this.lists.unlisted.has(one) && !this.leftOut.has(namespace)) return undefined;
-    return one?.listWatch.versionOf(`${namespace}/${name}`) ?? null;
+  private listedVersion({ kind, namespace, name }: ObjectKey): string {
+    return this.watchOf(kind, namespace)?.listWatch.versionOf(`${namespace}/${name}`) ?? '';
   }
 
   private watchOf(kind: string, namespace: string): Watched | undefined {
@@ -421,21 +382,18 @@ class ClusterSource implements KubernetesSource {
 
   private check(): void {
     this.flush();
-    if (this.synced) return;
+    if (this.isListed) return;
     const { awaited } = this.lists;
     if (awaited.length > 0 && awaited.every(({ kind }) => kind.foreign)) this.unreadPolicies.startGrace();
-    if (awaited.length > 0 || !this.referenced.allSettled) return;
-    this.synced = true;
-    this.outbox.push({ type: 'synced' });
-    this.flush();
-    this.first.resolve();
+    if (awaited.length > 0) return;
+    this.isListed = true;
+    this.snapshots.take([{ type: 'synced' }]);
   }
 
   private flush(): void {
-    this.held.release();
-    const events = this.lists.pass(this.outbox, (name) => this.held.hasAnyIn(name));
+    const events = this.lists.pass(this.outbox);
     this.outbox = [];
-    if (events.length > 0) this.listener?.(events);
+    this.snapshots.take(events);
   }
 
   private troubled(one: Watched, trouble: Trouble | null): void {

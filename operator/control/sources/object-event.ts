@@ -1,7 +1,7 @@
 // The events from a source to the store. They are level-triggered: an event only describes an object's current state.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
+import { type ObjectKey, parseKey, type RawObject } from '#operator/resources/object.ts';
 
 export type ObjectEvent =
   | { type: 'upsert'; object: RawObject }
@@ -21,20 +21,12 @@ export function subjectOf(event: ObjectEvent): ObjectKey | null {
   return event.type === 'upsert' ? event.object : event.type === 'delete' ? event.key : null;
 }
 
-/** A version of an object that the source holds back. */
-export interface ObjectWait {
-  readonly object: RawObject;
-  /** The keys of the changed Secrets and ConfigMaps that it waits for. Empty for a removal that waits for other objects. */
-  readonly inputs: readonly string[];
+/** The event for an object's current state. Null stands for its absence. */
+export function eventOf(key: string, object: RawObject | null): ObjectEvent {
+  return object === null ? { type: 'delete', key: parseKey(key) } : { type: 'upsert', object };
 }
 
 export interface ObjectSource extends AsyncDisposable {
-  /** The objects that are held back, by object key. Only a cluster's source holds objects back. */
-  readonly waits?: ReadonlyMap<string, ObjectWait> | undefined;
-  /** The source calls this function, if it is set, with the key of each entry of `waits` that has changed. */
-  onWait?: ((key: string) => void) | undefined;
-  /** A wrapper that delays this source's events calls this method once it has passed those events to the store. */
-  stored?(events: readonly ObjectEvent[]): void;
   /** Starts emitting events, one call per batch. Resolves after `synced` was emitted. */
   start(listener: (events: readonly ObjectEvent[]) => void): Promise<void>;
 }

@@ -11,14 +11,12 @@ import { noFindings } from '#operator/compile/engine/emit.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
-import type { ObjectWait } from '#operator/control/sources/object-event.ts';
 import type { ObjectChange } from '#operator/control/store.ts';
 import { type AckState, noAcks } from '#operator/fleet/publish/acks.ts';
 import { BackendIndex } from './backend-index.ts';
 import { type Condition, type ConditionInput, conditionsOf, holdsAny, runsAll } from './conditions.ts';
 import { ExpiryWatch } from './expiry.ts';
 import type { Described, ObjectStatus } from './object-status.ts';
-import { statusOfWait } from './waits.ts';
 import { UnitIndex } from './unit-index.ts';
 
 /** Computes the status of kinds that depend on more than findings and acks. */
@@ -41,8 +39,6 @@ export interface StatusTableOptions {
   readonly now: () => number;
   /** An object's stored conditions, whichever replica wrote them. Default: none. */
   readonly stored?: (key: string) => readonly Condition[];
-  /** The objects whose newest version the source holds back. A change of an entry must be passed as `stale`. */
-  readonly waits?: ReadonlyMap<string, ObjectWait> | undefined;
 }
 
 /** What happened since the last update. All parts belong to one moment. */
@@ -195,10 +191,7 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
       for (const key of [...dirty].toSorted()) {
         const entry = entries.get(key);
         const before = statuses.get(key);
-        let status = entry && containedStatusOf(key, entry, before);
-        const wait = options.waits?.get(key);
-        if (wait !== undefined)
-          status = statusOfWait(wait, status, kinds.get(wait.object.kind), units.unitsOf(key).size > 0);
+        const status = entry && containedStatusOf(key, entry, before);
         if (status === undefined) {
           if (statuses.delete(key)) changed.set(key, null);
           continue;

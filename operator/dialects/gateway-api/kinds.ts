@@ -20,13 +20,7 @@ import { httpRouteKind, grpcRouteKind } from './resources/routes.ts';
 import type { ClosedForm, KindExplanation, ReadOptions, ResourceKind } from '#operator/resources/kind.ts';
 import { entries } from '#operator/resources/references.ts';
 import { streamRouteKinds } from './resources/stream-routes.ts';
-import { partsAt, servicePart } from '#operator/resources/parts.ts';
-import {
-  formatRequirement,
-  readRequirements,
-  requiredFiltersAnnotation,
-  resemblesRequiredFilters,
-} from '#operator/resources/required-filters.ts';
+import { resemblesRequiredFilters } from '#operator/resources/required-filters.ts';
 
 const explain: KindExplanation = {
   hosts: (spec) => [spec['hostnames'], entries(spec['listeners']).map(({ hostname }) => hostname)].flat(),
@@ -45,48 +39,7 @@ const shared = {
   enabled: ({ gateways }) => gateways?.enabled === true,
   needs: ['ConfigMap', 'Namespace'],
   references: gatewayReferences,
-  parts,
-  protections,
 } satisfies Partial<ResourceKind>;
-
-const filterLists = ['rules.filters', 'rules.backendRefs.filters', 'listeners.filters.requests'];
-const partPaths = [
-  'parentRefs',
-  'targetRefs',
-  'targetRef',
-  'hostnames',
-  'listeners.name',
-  'listeners.hostname',
-  'rules.matches',
-  ...filterLists,
-];
-
-function parts({ spec, namespace: own }: RawObject): string[] {
-  const services = backendsOf(spec).filter(
-    ({ kind = 'Service', namespace = own }) => kind === 'Service' && namespace === own,
-  );
-  return [...partsAt(spec, ...partPaths), ...services.map(({ name }) => servicePart(name))];
-}
-
-function protections({ spec, annotations }: RawObject): string[] {
-  return [
-    ...partsAt(spec, ...filterLists.flatMap((list) => [`${list}.extensionRef`, `${list}.externalAuth.protocol`])),
-    ...partsAt(
-      backendsOf(spec).filter(({ kind = 'Service' }) => kind !== 'Service'),
-      'name',
-    ),
-    // A rule without backends refuses or redirects its requests.
-    ...partsAt(
-      entries(spec['rules']).filter((rule) => entries(rule['backendRefs']).length === 0),
-      'matches',
-    ),
-    ...readRequirements(annotations[requiredFiltersAnnotation]).map(formatRequirement),
-  ];
-}
-
-function backendsOf(spec: Mapping): Mapping[] {
-  return entries(spec['rules']).flatMap((rule) => entries(rule['backendRefs']));
-}
 
 /** The annotation becomes a TLS option of each listener that has a hostname and needs a certificate. */
 function autoCertified(

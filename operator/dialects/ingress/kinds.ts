@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
-import { nginxPrefix, protectingKeyOf } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
+import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { routeFields } from './route-fields.ts';
 import { closedIngress } from './resources/closed-ingress.ts';
 import { ingressOfFiles } from './compile/options.ts';
@@ -19,9 +19,6 @@ import { objectNamed, itemsOf, type NamedObject } from '#operator/resources/name
 import type { RawObject } from '#operator/resources/object.ts';
 import { entries, referenceKey } from '#operator/resources/references.ts';
 import { whyNotOurIngress } from './not-ours.ts';
-import { partsAt, servicePart } from '#operator/resources/parts.ts';
-import { filtersAnnotation } from './resources/filters-annotation.ts';
-import { bearsOnProtection } from './resources/foreign-annotations.ts';
 
 const shared: SharedKind = {
   classOf: ({ spec, annotations }) => JSON.stringify([spec['ingressClassName'], annotations[legacyClassAnnotation]]),
@@ -77,8 +74,6 @@ export const ingressKinds: readonly ResourceKind[] = [
     closed: closedIngress,
     usedAnnotations: readableAnnotations,
     references,
-    parts,
-    protections,
     namedObjects: namedByIngress,
     shared,
     explain: {
@@ -92,26 +87,6 @@ export const ingressKinds: readonly ResourceKind[] = [
   // An IngressClass has no hosts, but `explain` needs it to decide whether an Ingress is served.
   { ...ingressClassKind, usedAnnotations: (all) => all, explain: { hosts: () => [] } },
 ];
-
-function parts({ spec, annotations }: RawObject): string[] {
-  return [
-    ...partsAt(spec, 'ingressClassName', 'tls.hosts', 'defaultBackend.*', 'rules.host', 'rules.http.paths.path'),
-    ...Array.from(namedByIngress(spec), ({ name }) => servicePart(name)),
-    ...Object.entries(annotations).flatMap(([name, value]) => (isProtecting(name) ? `${name}: ${value}` : [])),
-  ];
-}
-
-function protections({ spec, annotations }: RawObject): string[] {
-  return [
-    ...partsAt(spec, 'defaultBackend.resource', 'rules.http.paths.backend.resource'),
-    ...Object.keys(annotations).filter(isProtecting),
-    ...(annotations[filtersAnnotation]?.match(/[^\s,]+/g) ?? []),
-  ];
-}
-
-function isProtecting(annotation: string): boolean {
-  return protectingKeyOf(annotation) !== null || bearsOnProtection(annotation);
-}
 
 function references(object: RawObject, { ingress, configMaps }: ReadOptions): string[] {
   const { namespace, spec, annotations } = object;

@@ -19,7 +19,6 @@ import type { RawObject } from '#operator/resources/object.ts';
 import { entries, referenceKey } from '#operator/resources/references.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { knativeFields, knativeFault, servedKnativeClass, knativeGatewayOf } from './settings.ts';
-import { partsAt } from '#operator/resources/parts.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
@@ -43,7 +42,6 @@ const kind: ResourceKind = {
     entries(spec['tls']).flatMap(({ secretName, secretNamespace }) =>
       referenceKey('Secret', secretName, secretNamespace, namespace),
     ),
-  parts: ({ spec }) => partsAt(spec, 'rules.hosts', 'rules.http.paths.path'),
   explain: {
     hosts: (spec) => entries(spec['rules']).flatMap(({ hosts }) => hosts),
     whyNotOurs: (_all, options) => (object) => whyNotOurClass(object, servedClass(options)),

@@ -25,7 +25,6 @@ import { type FunctionSpec, functionKind } from './resources/spec.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { objectNamed } from '#operator/resources/named-objects.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { partsAt } from '#operator/resources/parts.ts';
 import { entries } from '#operator/resources/references.ts';
 import { readBounded } from '#operator/resources/validation/regexp-bounds.ts';
 import { functionFields, functionsFault, functionOptionsOf } from './settings.ts';
@@ -53,7 +52,6 @@ const kind: ResourceKind = {
     return file === '' ? [] : [{ path: ['source'], source: { file }, code: 'function', holder: 'ConfigMap' }];
   },
   references,
-  parts: ({ spec }) => partsAt(spec, 'route.hosts', 'route.path'),
   namedObjects: (spec) =>
     objectNamed(memberOf(spec['route'], 'pipelineRef'), 'name', {
       kind: 'Pipeline',

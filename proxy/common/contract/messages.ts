@@ -139,6 +139,8 @@ export const toProxy = z.discriminatedUnion('type', [
     protocol: z.object({ major: z.number().int(), minor: z.number().int() }),
     build: z.string(),
     session: z.string(),
+    /** The operator reads a cluster, and not a folder. Since version 1.28. */
+    readsCluster: z.literal(true).optional(),
     /** The resource versions that the operator has seen; absent if it cannot lag behind another replica. */
     asOf: asOf.optional(),
     /** Absent if the replica has no trouble. */
@@ -185,6 +187,8 @@ export interface UnitChange {
   readonly version: string;
   readonly upserts: readonly WireUnit[];
   readonly removes: readonly string[];
+  /** The release of the operator that has sent the change, if that operator reads a cluster. */
+  readonly clusterRelease?: string | undefined;
 }
 
 export interface LiveChange {

@@ -3,28 +3,17 @@ import { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
-import { nothingCut } from '#proxy/protocols/exchange/cut.ts';
+import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import type { AnyUnit, Unit } from '#proxy/common/contract/units/units.ts';
 import { DEFAULT_STORE_LIMITS } from '#proxy/features/mqtt/store/store.ts';
 import { logTo } from '#proxy/common/process/log.ts';
-import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import { loadUnits } from '#proxy/runtime/sources/disk.ts';
 import type { ApplyResult } from '#proxy/runtime/sources/source.ts';
-import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
-import { createResolver } from '#proxy/common/primitives/net/resolver.ts';
-import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { listenerUnit, upstreamUnit } from '#test/support/fixtures/units.ts';
+import { listenerUnit, ruleUnit, upstreamUnit } from '#test/support/fixtures/units.ts';
 import { mockPipeline, wire } from '#test/support/fixtures/wire-units.ts';
 import { Addresses } from './addresses.ts';
-import { createRuntime, type Runtime } from './runtime.ts';
-import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
-import type { DataPlane } from '#proxy/runtime/threads/thread-host.ts';
-import type { PrepareStep } from '#proxy/runtime/threads/thread-messages.ts';
-import { localPort } from '#proxy/runtime/threads/thread-port.ts';
-import { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
-import { awaitStores } from '#proxy/features/mqtt/main/store-wait.ts';
+import { RuntimeWorld } from '#test/support/harness/runtime-world.ts';
 
 const log = logTo(() => undefined);
 let stateDir = '';
@@ -38,113 +27,10 @@ afterEach(async () => {
   await rm(stateDir, { recursive: true, force: true });
 });
 
-/** A runtime with one thread, which records what it is given and rejects the units that a test names. */
-class World {
-  readonly clock = new FakeClock();
-  readonly steps: PrepareStep[] = [];
-  readonly rejects = new Set<string>();
-  readonly posted: string[] = [];
-  readonly verdicts: ApplyResult[] = [];
-  addresses: Record<string, string[]> = {};
-  awaitsStore = true;
-  onPrepare: (step: PrepareStep) => Promise<void> = () => Promise.resolve();
-  /** A unit that crashes the thread in one of the two phases. */
-  poison: { hash: string; phase: 'prepare' | 'commit' } | null = null;
-  private started: Runtime | null = null;
-  private building = 0;
-
-  static async start(dir = ''): Promise<World> {
-    const world = new World();
-    await world.open(dir);
-    return world;
-  }
-
-  get runtime(): Runtime {
-    if (this.started === null) throw new Error('not started');
-    return this.started;
-  }
-
-  apply(version: string, upserts: WireUnit[], removes: string[] = []): Promise<ApplyResult> {
-    return this.runtime.apply({ version, upserts, removes });
-  }
-
-  /** The changes that reached the thread, except the empty change at its start. */
-  get changes(): UnitChange[] {
-    return this.steps.map(({ change }) => change).filter(({ upserts, removes }) => upserts.length + removes.length > 0);
-  }
-
-  private work(step: PrepareStep | undefined, phase: 'prepare' | 'commit'): void {
-    const units = step?.change.upserts ?? [];
-    const poisoned = this.poison?.phase !== phase ? -1 : units.findIndex(({ hash }) => hash === this.poison?.hash);
-    this.building = poisoned + 1;
-    if (poisoned >= 0) throw new Error('the unit ends the thread');
-  }
-
-  /** Lets crashed threads restart until `result` settles. */
-  async comeBack<T>(result: Promise<T>): Promise<T> {
-    let over = false;
-    void result.finally(() => (over = true)).catch(() => undefined);
-    while (!over) {
-      this.clock.advance(10);
-      await new Promise((resolve) => setImmediate(resolve));
-    }
-    return result;
-  }
-
-  private plane(): DataPlane {
-    return {
-      prepare: async (received) => {
-        const step = { ...received, change: { ...received.change, upserts: [...received.change.upserts] } };
-        this.steps.push(step);
-        await this.onPrepare(step);
-        this.work(step, 'prepare');
-        const names = step.change.upserts.map(({ name }) => name).filter((name) => this.rejects.has(name));
-        return names.map((unit): Rejection => ({ unit, diagnostics: [] }));
-      },
-      commit: () => this.work(this.steps.at(-1), 'commit'),
-      abort: () => undefined,
-      live: (change) => void this.posted.push(`live ${change.upserts.map(({ name }) => name).join(',')}`),
-      resolved: (names) => void this.posted.push(`resolved ${Object.keys(names).join(',')}`),
-      servers() {},
-      releaseSeries: (names) => void this.posted.push(`release ${names.join(',')}`),
-      tickets: () => undefined,
-      reopenLog: () => undefined,
-      states: () => [],
-      answers: { mqttFigures: () => [{ object: 'iot/a', awaitsStore: this.awaitsStore }] },
-      drain: () => Promise.resolve(nothingCut()),
-    };
-  }
-
-  async open(dir: string): Promise<void> {
-    const { now, timer } = this.clock;
-    const lookup = (name: string): Promise<string[]> => Promise.resolve(this.addresses[name] ?? []);
-    this.started = await createRuntime(
-      { stateDir: dir, portOffset: 0, grace: 1000 },
-      {
-        log,
-        now,
-        timer,
-        series: new SeriesTable(1, { families: seriesFamilies, cap: 100, keepMs: 300_000, now }),
-        connectPolicy: allowAll,
-        resolver: (changed) => createResolver({ lookup, timer, changed }),
-        threads: (full, memory) =>
-          new ThreadGroup({
-            count: 1,
-            start: () => localPort(() => this.plane()),
-            full,
-            building: () => this.building,
-            log,
-            now,
-            timer,
-            lost: (index) => memory.forgetThread(index),
-            fatal: () => undefined,
-          }),
-      },
-    );
-    this.started.onVerdict = (result) => void this.verdicts.push(result);
-    open.push(this.started);
-    awaitStores(this.started, log);
-  }
+async function startWorld(dir = ''): Promise<RuntimeWorld> {
+  const world = await RuntimeWorld.start(dir);
+  open.push(world.runtime);
+  return world;
 }
 
 function names(result: ApplyResult): string[] {
@@ -161,6 +47,47 @@ async function occupied(): Promise<{ unit: AnyUnit; port: number; free: () => Pr
   return { unit, port, free: () => other.release(unit.name) };
 }
 
+describe('in a cluster, a route that changes while a thread rejects its pipeline', () => {
+  const [pipeline, rule] = ['pipeline/shop/a', 'rule/HTTPServer/shop/web/0'];
+  const office = { blockByDefault: true, allowIPs: ['192.0.2.0/24'], blockIPs: [] };
+  const [restricted, opened] = [
+    wire(ruleUnit(rule, [pipeline], { ipFilter: office })),
+    wire(ruleUnit(rule, [pipeline])),
+  ];
+  const apply = (world: RuntimeWorld, ...upserts: WireUnit[]) =>
+    world.runtime.apply({ version: '1', upserts, removes: [], clusterRelease: '1' });
+
+  async function closed(): Promise<RuntimeWorld> {
+    const world = await startWorld(stateDir);
+    await apply(world, mockPipeline(pipeline, 'old'), restricted);
+    world.rejects.add(pipeline);
+    world.committed.length = 0;
+    expect(names(await apply(world, mockPipeline(pipeline, 'new'), opened))).toEqual([pipeline, rule]);
+    return world;
+  }
+
+  it('is never committed open, and opens together with a version that builds', async () => {
+    const world = await closed();
+    await apply(world, mockPipeline(pipeline, 'newer'));
+    expect(world.committed).toMatchObject([{ name: rule, content: { paths: [{ pipeline: null }] } }]);
+    expect(world.runtime.table().entries[rule]).toBe(opened.hash);
+    world.rejects.clear();
+    expect(names(await apply(world, mockPipeline(pipeline, 'newest')))).toEqual([]);
+    expect(world.changes.at(-1)?.upserts).toEqual([mockPipeline(pipeline, 'newest'), opened]);
+  });
+
+  it('stays closed over a restart', async () => {
+    await closed();
+    await open.pop()?.[Symbol.asyncDispose]();
+    const world = await startWorld(stateDir);
+    world.rejects.add(pipeline);
+    expect(names(await apply(world, mockPipeline(pipeline, 'new'), opened))).toEqual([pipeline, rule]);
+    expect(world.committed.filter(({ name }) => name === rule)).toMatchObject([
+      { content: { paths: [{ pipeline: null }] } },
+    ]);
+  });
+});
+
 describe('a pipeline and its pool', () => {
   const [pipeline, pool, otherPool] = [
     'pipeline/shop/a',
@@ -174,7 +101,7 @@ describe('a pipeline and its pool', () => {
     [pipeline, pool],
     [pool, pipeline],
   ])('both keep their version until %s is corrected', async (faulty, sound) => {
-    const world = await World.start();
+    const world = await startWorld();
     const edit = async (number: number, ...edited: string[]) =>
       names(
         await world.apply(
@@ -193,7 +120,7 @@ describe('a pipeline and its pool', () => {
   });
 
   it('are both rolled back after a crash, because another thread may have committed them', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     const both = (number: number) => [version(pipeline, number), version(pool, number)];
     await world.apply('1', both(1));
     world.poison = { hash: version(pipeline, 2).hash, phase: 'commit' };
@@ -204,7 +131,7 @@ describe('a pipeline and its pool', () => {
 
 describe('a change', () => {
   it('sends the threads only what is new', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     await world.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1')]);
     await world.apply('2', [mockPipeline('a', '1'), mockPipeline('b', '2')], ['never-there']);
     expect(world.changes[1]).toEqual({ version: '2', upserts: [mockPipeline('b', '2')], removes: [] });
@@ -214,7 +141,7 @@ describe('a change', () => {
   });
 
   it('is merged with others that arrive while a change is being applied', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     let release: () => void = () => undefined;
     world.onPrepare = () => new Promise((resolve) => (release = resolve));
     const first = world.apply('1', [mockPipeline('a', '1')]);
@@ -237,7 +164,7 @@ describe('a change', () => {
   });
 
   it('reports rejections as long as they apply, and puts the offered hash in the table', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     await world.apply('1', [mockPipeline('a', '1')]);
     world.rejects.add('a');
     expect(names(await world.apply('2', [mockPipeline('a', '2'), mockPipeline('b', '2')]))).toEqual(['a']);
@@ -249,7 +176,7 @@ describe('a change', () => {
   });
 
   it('is tried twice when it crashes a thread, then rejected as a whole', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     await world.apply('1', [mockPipeline('a', '1')]);
     world.onPrepare = async ({ change }) => {
       if (change.version === '2') await world.runtime.threads.kill(0);
@@ -261,7 +188,7 @@ describe('a change', () => {
 
   for (const phase of ['prepare', 'commit'] as const) {
     it(`rejects only the unit that crashes a data thread in ${phase}, and the previous units keep running`, async () => {
-      const world = await World.start(stateDir);
+      const world = await startWorld(stateDir);
       await world.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1')]);
       const offered = [mockPipeline('a', '2'), mockPipeline('b', '2'), mockPipeline('c', '2')];
       world.poison = { hash: mockPipeline('b', '2').hash, phase };
@@ -276,19 +203,20 @@ describe('a change', () => {
     });
 
     it(`serves from disk without a unit that crashes data threads in ${phase}`, async () => {
-      const first = await World.start(stateDir);
+      const first = await startWorld(stateDir);
       await first.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1'), mockPipeline('c', '1')]);
       await open.pop()?.[Symbol.asyncDispose]();
-      const world = new World();
+      const world = new RuntimeWorld();
       world.poison = { hash: mockPipeline('b', '1').hash, phase };
       await world.comeBack(world.open(stateDir));
+      open.push(world.runtime);
       expect([...world.runtime.units.accepted.names()].toSorted()).toEqual(['a', 'c']);
       expect([...world.runtime.units.rejected.keys()]).toEqual(['b']);
     });
   }
 
   it('is ignored when the proxy is shutting down', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     await world.apply('1', [mockPipeline('a', '1')]);
     await world.runtime.drain(0, 0);
     expect((await world.apply('2', [mockPipeline('a', '2')])).version).toBe('1');
@@ -296,7 +224,7 @@ describe('a change', () => {
   });
 
   it('includes the resolved addresses of its host names', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     world.addresses = { 'a.example': ['192.0.2.1'] };
     const server = { scheme: 'http' as const, port: 80, path: '', weight: -1, keepHost: false, tags: [] };
     const unit = wire(upstreamUnit('upstream/a', null, { servers: [{ ...server, host: 'a.example' }] }));
@@ -309,7 +237,7 @@ describe('a change', () => {
   });
 
   it('drops the counters of a removed unit after five minutes', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     await world.apply('1', [mockPipeline('pipeline/a', '1')]);
     await world.apply('2', [], ['pipeline/a']);
     world.clock.advance(299_000);
@@ -323,7 +251,7 @@ describe('a change', () => {
 
 describe('a listener whose port is in use', () => {
   it('is rejected, leaves the proxy ready, is retried every ten seconds and is reported when it works', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     const { port, free, ...other } = await occupied();
     const unit = wire(other.unit);
     const result = await world.apply('1', [unit, mockPipeline('a', '1')]);
@@ -347,7 +275,7 @@ describe('a listener whose port is in use', () => {
 
 describe('a listener that a data thread cannot bind', () => {
   it('leaves its address to others until it is retried', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     const { unit, free } = await occupied();
     await free();
     world.rejects.add(unit.name);
@@ -360,7 +288,7 @@ describe('a listener that a data thread cannot bind', () => {
 
 describe('a listener for which no descriptor is left', () => {
   it('is the only unit rejected, and is retried', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     const unit = wire(listenerUnit('listener/a', { address: '127.0.0.1', port: await reservePort() }));
     const listen = vi.spyOn(Server.prototype, 'listen').mockImplementation(function (this: Server) {
       const error = Object.assign(new Error('listen EMFILE: too many open files'), { code: 'EMFILE' });
@@ -385,7 +313,7 @@ describe('a broker with a shared store', () => {
   const broker: WireUnit = { ...mockPipeline('a', '1'), kind: 'broker', name: 'broker/iot/a', content };
 
   it('keeps a new proxy unready until the store has answered', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     await world.apply('1', [broker]);
     expect(world.runtime.notReady()).toBe(waiting);
     world.awaitsStore = false;
@@ -397,10 +325,10 @@ describe('a broker with a shared store', () => {
   });
 
   it('delays readiness by ten seconds at most, even with units from disk', async () => {
-    const first = await World.start(stateDir);
+    const first = await startWorld(stateDir);
     await first.apply('1', [broker]);
     await first.runtime[Symbol.asyncDispose]();
-    const second = await World.start(stateDir);
+    const second = await startWorld(stateDir);
     second.clock.advance(9999);
     await second.apply('1', []);
     expect(second.runtime.notReady()).toBe(waiting);
@@ -409,7 +337,7 @@ describe('a broker with a shared store', () => {
   });
 
   it('never makes a ready proxy unready', async () => {
-    const world = await World.start();
+    const world = await startWorld();
     await world.apply('1', []);
     await world.apply('2', [broker]);
     expect(world.runtime.notReady()).toBeNull();
@@ -418,13 +346,13 @@ describe('a broker with a shared store', () => {
 
 describe('units on disk', () => {
   it('are served after a restart, and make the proxy ready once no operator has responded for five seconds', async () => {
-    const first = await World.start(stateDir);
+    const first = await startWorld(stateDir);
     expect(first.runtime.notReady()).toBe('waiting for an operator');
     await first.apply('1', [mockPipeline('a', '1'), mockPipeline('b', '1')]);
     expect(first.runtime.notReady()).toBeNull();
     await first.runtime[Symbol.asyncDispose]();
 
-    const second = await World.start(stateDir);
+    const second = await startWorld(stateDir);
     expect(second.changes[0]?.upserts).toEqual([mockPipeline('a', '1'), mockPipeline('b', '1')]);
     expect(second.runtime.table().version).toBe('1');
     expect(second.runtime.notReady()).toBe('waiting for an operator');
@@ -437,7 +365,7 @@ describe('units on disk', () => {
   });
 
   it('do not make the proxy ready if there are none', async () => {
-    const world = await World.start(stateDir);
+    const world = await startWorld(stateDir);
     world.clock.advance(5000);
     expect(world.runtime.notReady()).toBe('no operator has responded, and there are no units on disk');
     await world.apply('0-0', []);
@@ -445,7 +373,7 @@ describe('units on disk', () => {
   });
 
   it('are the last good units, and have no version while a unit is rejected', async () => {
-    const world = await World.start(stateDir);
+    const world = await startWorld(stateDir);
     await world.apply('1', [mockPipeline('a', '1')]);
     world.rejects.add('a');
     await world.apply('2', [mockPipeline('a', '2'), mockPipeline('b', '2')]);
@@ -458,25 +386,25 @@ describe('units on disk', () => {
   it('keep a listener that temporarily cannot be bound', async () => {
     const { unit, free } = await occupied();
     await free();
-    const first = await World.start(stateDir);
+    const first = await startWorld(stateDir);
     await first.apply('1', [wire(unit)]);
     await first.runtime[Symbol.asyncDispose]();
     const other = new Addresses(0);
     open.push(other);
     await other.claim(unit as Unit<'listener'>);
-    const second = await World.start(stateDir);
+    const second = await startWorld(stateDir);
     expect(names(await second.apply('1', []))).toEqual(['listener/a']);
     await second.runtime[Symbol.asyncDispose]();
     expect([...(await loadUnits(stateDir, log)).units.keys()]).toEqual(['listener/a']);
   });
 
   it('belong to one proxy at a time', async () => {
-    await World.start(stateDir);
-    await expect(World.start(stateDir)).rejects.toThrow(`another proxy already uses ${stateDir}`);
+    await startWorld(stateDir);
+    await expect(startWorld(stateDir)).rejects.toThrow(`another proxy already uses ${stateDir}`);
   });
 
   it('include live units', async () => {
-    const world = await World.start(stateDir);
+    const world = await startWorld(stateDir);
     const unit = { kind: 'endpoints', name: 'endpoints/a', hash: '1', origins: [], content: {} };
     world.runtime.live({ upserts: [unit], removes: [] });
     await world.runtime[Symbol.asyncDispose]();

@@ -34,6 +34,7 @@ import { applyPlan } from './apply-plan.ts';
 import { BuildRetries } from './build-retries.ts';
 import { ChangeQueue, type QueuedChange } from './change-queue.ts';
 import { Fleet } from './fleet/fleet.ts';
+import { FormerUnits } from './former/former-units.ts';
 import { Breakers } from './metrics/breakers.ts';
 import { easegressCounters } from './metrics/easegress-slots.ts';
 import { FilterEvents } from './metrics/filter-events.ts';
@@ -93,6 +94,7 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   readonly stale: boolean;
   readonly units: UnitTable;
   readonly unread: UnreadUnits;
+  readonly former: FormerUnits;
   readonly totals: readonly StoredTotals[];
   readonly fleet: Fleet;
   readonly states: LiveStates;
@@ -140,6 +142,7 @@ class MainRuntime implements Runtime {
   onVerdict: ((result: ApplyResult) => void) | null = null;
   readonly units = new UnitTable();
   readonly unread = new UnreadUnits((name) => this.units.accepted.get(name));
+  readonly former = new FormerUnits(this.units, () => this.unread.outdated);
   readonly states = new LiveStates({
     ofThreads: () => this.threads.states(),
     unit: (name) => this.units.accepted.get(name),
@@ -173,6 +176,7 @@ class MainRuntime implements Runtime {
    */
   private unreported: ReadonlySet<string> = new Set();
   private stateLock: AddressLock | null = null;
+  private clusterRelease: string | undefined;
   private fromOperator = false;
   private fromDisk = false;
   private waitedForOperator = false;
@@ -275,6 +279,7 @@ class MainRuntime implements Runtime {
     if (this.crashes?.isLooping === true) await (this.opening ??= this.openJournal());
     const change = this.unreported.size === 0 ? sent : { ...sent, removes: [...sent.removes, ...this.unreported] };
     this.unreported = new Set();
+    this.clusterRelease = sent.clusterRelease;
     const result = await this.queue.push(change);
     if (!this.fromOperator) this.crashes?.reset();
     if (!this.fromOperator && this.notReady() !== null) for (const gate of this.gates) gate.begin();
@@ -301,7 +306,7 @@ class MainRuntime implements Runtime {
 
   table(): SentTable {
     if ([...this.unreported].some((name) => this.units.accepted.has(name))) this.unreported = new Set();
-    return this.unread.asSent(this.units.sent());
+    return this.unread.asSent(this.former.asSent(this.units.sent()));
   }
 
   largeContent(digest: string): unknown {
@@ -361,7 +366,7 @@ class MainRuntime implements Runtime {
 
   private verdict(): ApplyResult {
     const { version, rejected } = this.units.verdict();
-    return { version, rejected: [...rejected, ...this.unread.rejections] };
+    return { version, rejected: [...rejected, ...this.unread.rejections, ...this.former.rejections] };
   }
 
   private async applyOne({ retries, ...change }: QueuedChange): Promise<ApplyResult> {
@@ -370,6 +375,7 @@ class MainRuntime implements Runtime {
     const retried = retries.flatMap((name) => this.units.rejected.get(name)?.unit ?? []);
     const upserts = retried.length === 0 ? change.upserts : [...change.upserts, ...retried];
     const resolved = this.unread.resolve({ ...change, upserts, version: change.version ?? this.units.version });
+    this.former.begin(resolved, this.clusterRelease);
     const news = withWholeGroups(this.units.news(this.units.lasting(resolved, Date.now())), this.units);
     if (news.upserts.length === 0 && news.removes.length === 0) {
       this.units.apply(news, []);
@@ -380,9 +386,9 @@ class MainRuntime implements Runtime {
     for (const unit of news.upserts) this.cancelTimer(releaseOf(unit.name));
     this.deps.applying?.(news, this.units.accepted);
     const plan = await planChange(news, this.planDeps);
-    const { threads, units, resolver } = this;
-    const rejected = await applyPlan(plan, { threads, units, resolver, log: this.deps.log });
-    this.settle(news, rejected);
+    const { threads, units, former, resolver } = this;
+    const applied = await applyPlan(plan, { threads, units, former, resolver, log: this.deps.log });
+    this.settle(applied.change, applied.rejected);
     this.deps.applied?.(news.upserts.length);
     return this.verdict();
   }

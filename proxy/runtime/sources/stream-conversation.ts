@@ -67,6 +67,7 @@ export class StreamConversation {
   private readonly log: Log;
   private connection: Connection | null = null;
   private isWelcomed = false;
+  private clusterRelease: string | undefined;
   private collected: Collected | null = null;
   /** Serialises applies and the sending of tables. */
   private work: Promise<void> = Promise.resolve();
@@ -153,6 +154,7 @@ export class StreamConversation {
           return connection.fail('it is stale or cannot read some objects; trying other operators');
         this.takeHealth(message.health);
         this.isWelcomed = true;
+        this.clusterRelease = message.readsCluster && message.build;
         connection.welcomed();
         return this.sink.fleet?.connected(connection.localAddress?.());
       case 'health':
@@ -277,7 +279,7 @@ export class StreamConversation {
         const upserts = await this.large.fill(change.upserts, this.contentsOver(connection));
         // The connection ended. The next connection resends the change, and only the contents that are still missing.
         if (upserts === null) return;
-        result = await this.sink.apply({ ...change, upserts });
+        result = await this.sink.apply({ ...change, upserts, clusterRelease: this.clusterRelease });
       } finally {
         this.applying = false;
       }

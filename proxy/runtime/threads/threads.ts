@@ -124,8 +124,8 @@ export class ThreadGroup implements AsyncDisposable {
       this.applying = true;
       const serving = this.threads.filter((thread) => thread.serving);
       const outcome = await this.runTwoPhases(serving, step, dependents).finally(() => (this.applying = false));
-      if (!outcome.died) accepted(outcome.rejected);
-      else if (serving.some(({ isStuck }) => isStuck)) this.defersListeners = true;
+      if (!outcome.died && !outcome.isAborted) accepted(outcome.rejected);
+      if (outcome.died && serving.some(({ isStuck }) => isStuck)) this.defersListeners = true;
       return outcome;
     });
   }

@@ -6,8 +6,8 @@ import type { Rejection } from '#proxy/common/contract/messages.ts';
 import type { Thread } from './thread-handle.ts';
 import type { PrepareStep } from './thread-messages.ts';
 
-/** Returns the units that must not be committed without those that the threads have rejected. */
-export type Dependents = (rejected: readonly Rejection[]) => readonly Rejection[];
+/** Returns the units that must not be committed without those that the threads have rejected. Null aborts the change. */
+export type Dependents = (rejected: readonly Rejection[]) => readonly Rejection[] | null;
 
 /**
  * `died`: a thread ended during the change, on the named unit if it is known. If it crashed in its commit after
@@ -15,7 +15,7 @@ export type Dependents = (rejected: readonly Rejection[]) => readonly Rejection[
  * change settles the state. `mayBeRequest`: the thread was stuck while it served requests, so the change may be innocent.
  */
 export type ApplyOutcome =
-  | { readonly died: false; readonly rejected: readonly Rejection[] }
+  | { readonly died: false; readonly rejected: readonly Rejection[]; readonly isAborted?: true }
   | { readonly died: true; readonly unit: string | null; readonly mayBeRequest: boolean };
 
 interface Change {
@@ -33,9 +33,12 @@ export async function runTwoPhases(threads: readonly Thread[], change: Change): 
   const failed: Rejection[] = [];
   const hasFailed = (): boolean =>
     lost.some(({ isStuck }) => !isStuck) || (lost.length > 0 && lost.length === threads.length);
-  const failure = (): ApplyOutcome => {
+  const abort = (): void => {
     // A thread that has committed ignores this message.
     for (const { port } of threads) port.post({ type: 'abort', id });
+  };
+  const failure = (): ApplyOutcome => {
+    abort();
     const [unit = null] = lost.flatMap((thread) => culpritOf(thread, steps.get(thread), building) ?? []);
     return { died: true, unit, mayBeRequest: lost.every(({ isStuck, listens }) => isStuck && listens) };
   };
@@ -50,7 +53,12 @@ export async function runTwoPhases(threads: readonly Thread[], change: Change): 
   }
   if (hasFailed()) return failure();
   const own = union(failed);
-  const rejected = [...own, ...(dependents?.(own) ?? [])];
+  const others = dependents?.(own);
+  if (others === null) {
+    abort();
+    return { died: false, rejected: own, isAborted: true };
+  }
+  const rejected = [...own, ...(others ?? [])];
   const commit = async (thread: Thread): Promise<boolean> => {
     const answer = await thread.request({ type: 'commit', id, rejected }, `committed ${id}`);
     if (answer === null) lost.push(thread);

@@ -4,19 +4,13 @@ import { spawnSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { ObjectEvent, ObjectSource } from '#operator/control/sources/object-event.ts';
-import { withCompiledPolicies } from '#operator/control/sources/rego/compiled-policies.ts';
 import { buildRego } from '#operator/control/sources/rego/opa-build.ts';
 import { loadPolicy } from '#proxy/filters/opa-filter/policy.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { skippedBecause } from '#test/support/full-run.ts';
-import { rawObject } from '#test/support/fixtures/objects.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { badAnswers } from '#test/support/clients/steady-client.ts';
-import { watchedLog } from '#test/support/logged-errors.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
-import { kinds } from '#operator/startup/extensions.ts';
-import { systemClock } from '#proxy/common/process/clock.ts';
 
 const installed = spawnSync('bash', [path.join(import.meta.dirname, '../../../hack/install/test-servers/opa.sh')], {
   encoding: 'utf8',
@@ -74,29 +68,6 @@ describe.skipIf(reason !== '')(`Rego source${reason}`, () => {
     expect((await world.get(port, '/')).status).toBe(503);
     offerOpa();
     await expect.poll(async () => (await world.get(port, '/')).status, pollOptions).toBe(200);
-  });
-
-  it('delays no other object of a cluster, and does not bring back a deleted object', async () => {
-    let send: (events: readonly ObjectEvent[]) => void = () => {};
-    const cluster: ObjectSource = {
-      start: (listener) => Promise.resolve(void (send = listener)),
-      [Symbol.asyncDispose]: () => Promise.resolve(),
-    };
-    const seen: string[] = [];
-    await using source = withCompiledPolicies(cluster, {
-      kinds,
-      classNamespace: 'system',
-      clock: systemClock,
-      log: watchedLog(),
-    });
-    await source.start((events) => {
-      for (const event of events) if (event.type === 'upsert') seen.push(event.object.name.slice(0, 4));
-    });
-    const guarded = (name: string) => rawObject('Pipeline', name, { filters: filters(denying(name)) });
-    send([guarded('a'), guarded('gone'), rawObject('Pipeline', 'b', {})].map((object) => ({ type: 'upsert', object })));
-    send([{ type: 'delete', key: guarded('gone') }]);
-    expect(seen).toEqual(['b']);
-    await expect.poll(() => seen, pollOptions).toEqual(['b', 'a', 'Rego']);
   });
 
   it('can use the functions that the gateway adds', async () => {

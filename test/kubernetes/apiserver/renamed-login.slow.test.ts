@@ -1,4 +1,4 @@
-// A release labels a Secret and renames the Pipeline with the login, while the operator may not fetch Secrets.
+// Releases whose Pipeline cannot be served as it is written: its Secret cannot be read, or its policy cannot be built.
 
 import { expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
@@ -16,7 +16,7 @@ const rightsWithout = (denied: string) =>
       verbs: verbs.filter((verb) => verb !== denied),
     }));
 
-it('keeps the route closed while the new Pipeline waits, and the status tells of the wait', async () => {
+it('closes the route while the new Pipeline cannot have its Secret, and the status says why', async () => {
   await using gateway = await Gateway.create({ limited: true });
   const { namespace, fleet, port } = gateway;
   let version = 0;
@@ -52,16 +52,60 @@ it('keeps the route closed while the new Pipeline waits, and the status tells of
     await labelSecret();
     return (await gateway.log('operator')).includes('cannot read a Secret');
   });
+  await call();
   await putPipeline('new');
-  await until('the new Pipeline waits', async () => {
-    await call();
-    return conditionOf(await namespace.get('Pipeline', 'new'), 'Accepted')?.reason === 'InputPending';
-  });
-  // An edit that replaces a protection does not wait for other objects, so the route has no Pipeline for the time being.
   await routeTo('new');
   await namespace.remove('Pipeline', 'old');
   await until('the route is closed', async () => (await call()) === '503');
+  await until('the status names the cause', async () => {
+    await call();
+    return conditionOf(await namespace.get('Pipeline', 'new'), 'Programmed')?.reason === 'InputUnread';
+  });
   await namespace.grant(rightsWithout(''));
   await until('the new Pipeline serves', async () => (await call()) === 'new');
   expect([...answers]).toEqual(['old', '503', 'new']);
+});
+
+it('gives a former build to unchanged routes only, and the status of the changed route says why', async () => {
+  await using gateway = await Gateway.create();
+  const { namespace, fleet, port } = gateway;
+  const putPipeline = (...guards: object[]) =>
+    namespace.put('Pipeline', 'app', {
+      filters: [...guards, { name: 'reply', kind: 'Mock', rules: [{ match: {}, code: 200 }] }],
+    });
+  const allow = (network: string) => {
+    const ipFilter = { blockByDefault: true, allowIPs: [network] };
+    const paths = [
+      { path: '/admin', ipFilter, backend: 'app' },
+      { path: '/', backend: 'app' },
+    ];
+    return namespace.put('HTTPServer', 'web', { address: '127.0.0.1', port, rules: [{ paths }] });
+  };
+  const seen = new Set<string>();
+  const call = async (): Promise<string> => {
+    const statuses = [(await ask(port, get('/'))).status, (await ask(port, get('/admin'))).status].join();
+    seen.add(statuses);
+    return statuses;
+  };
+  await putPipeline();
+  await allow('192.0.2.0/24');
+  await fleet.startOperator();
+  await fleet.startProxy(1);
+  await gateway.answers('200 ');
+  await call();
+
+  await putPipeline({ name: 'policy', kind: 'OPAFilter', policy: 'package http\nallow if no_such_function(1)' });
+  await until('the policy has failed', async () => {
+    await call();
+    return conditionOf(await namespace.get('Pipeline', 'app'), 'ResolvedRefs')?.reason === 'PolicyNotCompiled';
+  });
+  await allow('0.0.0.0/0');
+  await until('the status names the cause', async () => {
+    await call();
+    return conditionOf(await namespace.get('HTTPServer', 'web'), 'Programmed')?.reason === 'PipelineOutdated';
+  });
+  await call();
+  expect([...seen]).toEqual(['200,403', '200,503']);
+  await putPipeline();
+  await until('the route opens', async () => (await call()) === '200,200');
 });

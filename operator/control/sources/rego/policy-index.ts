@@ -10,8 +10,8 @@ import type { ObjectEvent } from '../object-event.ts';
 export interface PolicyUse {
   readonly key: ObjectKey;
   readonly base64: string;
-  /** Keys of the objects whose changes should wait for it. */
-  readonly objects: readonly string[];
+  /** The object that uses it. */
+  readonly user: ObjectKey;
 }
 
 interface Owner {
@@ -61,11 +61,9 @@ export class PolicyIndex {
     const uses: PolicyUse[] = [];
     for (const field of regoFields(object)) {
       const { holder, base64 } = this.resolve(object, field);
-      const objects = [keyOf(object)];
       if (holder !== null) holders.push(keyOf(holder));
-      // A tenant must not delay another tenant's objects.
-      if (holder?.kind === fileKind || holder?.namespace === object.namespace) objects.push(keyOf(holder));
-      if (base64 !== null && !isCompiledPolicy(base64)) uses.push({ key: compiledRegoKey(base64), base64, objects });
+      if (base64 !== null && !isCompiledPolicy(base64))
+        uses.push({ key: compiledRegoKey(base64), base64, user: object });
     }
     this.owners.set(keyOf(object), { object, holders, uses });
   }

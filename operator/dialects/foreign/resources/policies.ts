@@ -9,7 +9,6 @@ import { ownGroup } from '#operator/resources/index.ts';
 import type { DocumentReader, ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf, pick } from '#proxy/common/primitives/mapping.ts';
-import { partsAt } from '#operator/resources/parts.ts';
 
 /** The purpose of each field, by its path below `spec`. The empty path applies to every object of the kind. */
 type Purposes = Readonly<Record<string, Purpose>>;
@@ -100,8 +99,6 @@ export const policyKinds = Object.entries(policies).flatMap(([api, kinds]) => {
     read: (object) => readPolicy(object, `${apiKind}/${object.name}`, purposes),
     closed: ({ spec }) => [{ spec: closedPolicy(spec, purposes) }],
     protectsOthers: true,
-    parts: ({ spec }) => partsAt(spec, '*', 'targetRef', 'targetRefs'),
-    protections: ({ spec }) => partsAt(spec, ...Object.keys(purposes)),
   }));
 });
 

@@ -54,6 +54,7 @@ export interface SessionDeps {
   readonly log: Log;
   readonly times: SessionTimes;
   readonly build: string;
+  readonly readsCluster?: boolean;
   /** Verifies a token that arrived on the open stream. */
   readonly renew: (token: string) => Promise<VerifiedIdentity | null>;
   /** The view for a proxy that speaks this minor version of the protocol. */
@@ -282,11 +283,12 @@ export class Session {
     }
     this.timer('answer', 0, null);
     const dated = this.deps.dated();
-    const { build } = this.deps;
+    const { build, readsCluster } = this.deps;
     const asOf = dated === null ? {} : { asOf: dated.seen };
     const health = this.deps.health();
     const trouble = isTroubled(health) && { health };
-    this.outlet.send({ type: 'welcome', protocol: protocolVersion, build, session: this.id, ...asOf, ...trouble });
+    const about = { build, session: this.id, ...(readsCluster === true && { readsCluster }) };
+    this.outlet.send({ type: 'welcome', protocol: protocolVersion, ...about, ...asOf, ...trouble });
     this.minor = minor;
     this.view = this.deps.viewFor(minor);
     if (hello.destinations !== undefined) this.request(hello.destinations);

@@ -29,6 +29,8 @@ import { Views } from '../views/views.ts';
 export interface SessionsOptions {
   readonly log: Log;
   readonly build: string;
+  /** The objects come from a cluster, and not from a folder. */
+  readonly readsCluster?: boolean;
   /** Reports acks to status (operator/fleet/publish/acks.ts). */
   readonly onAcks?: (acks: AckState, units: readonly string[] | 'all') => void;
   readonly clock?: Clock;
@@ -102,7 +104,7 @@ export class Sessions {
 
   constructor(options: SessionsOptions) {
     const defaults = { clock: systemClock, random: Math.random, times: sessionTimes, maxSessions: 10_000 };
-    this.options = { onAcks: () => {}, ...defaults, ...options };
+    this.options = { onAcks: () => {}, readsCluster: false, ...defaults, ...options };
     this.unproven = new FlappingProxies(this.options.times.ack, this.options.maxSessions);
     this.reported = new FleetParts(() => this.options.clock.now());
     this.sessionsPerPod = new SessionsPerPod(() => this.options.clock.now());
@@ -119,7 +121,7 @@ export class Sessions {
 
   /** Returns null if the session limit is reached. */
   open(identity: VerifiedIdentity, outlet: Outlet, renew: Renew): Session | null {
-    const { clock, random, log, times, build, maxSessions } = this.options;
+    const { clock, random, log, times, build, readsCluster, maxSessions } = this.options;
     if (this.sessions.size >= maxSessions) return null;
     // Tokens from a file are not bound to a Pod, so no per-Pod limit applies.
     const pod = identity.pod?.uid;
@@ -170,7 +172,7 @@ export class Sessions {
       if (role !== 'proxies' || !this.relayRefreshCall(session, call)) session.sendRefreshReply(withoutLeader(call));
     };
     const about = { viewFor, tickets, changed, dated, reported, large: this.large, health: () => this.health };
-    const deps = { clock, random, log, times, build, renew, onRefreshCall, ...about };
+    const deps = { clock, random, log, times, build, readsCluster, renew, onRefreshCall, ...about };
     const session = new Session({ id, identity, view, outlet }, deps);
     this.sessions.set(id, session);
     if (this.unproven.has(who, from)) session.markUnresponsive();

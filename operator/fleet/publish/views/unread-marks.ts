@@ -116,10 +116,12 @@ export class UnreadMarks {
 
 function stampsUnit(name: string, shard: ReadonlyMap<string, Referrer>): CompiledUnit {
   const unreadOrigins = [...shard].filter(([key, { references }]) => references.get(key)?.isUnread === true);
+  const outdated = [...shard].filter(([, { references }]) => [...references.values()].some((one) => one.isOutdated));
   const content: StampsContent = {
     namespace: scopeOfUnit(name),
     stamps: Array.from(shard.values(), ({ stamp }) => stamp).toSorted(),
     unreadOrigins: Object.fromEntries(unreadOrigins.map(([key, { stamp }]) => [key, stamp])),
+    ...(outdated.length > 0 && { outdated: outdated.map(([key]) => key).toSorted() }),
   };
   const { hash, bytes } = measureUnit('stamps', name, content, []);
   return { unit: { kind: 'stamps', name, hash, origins: [], content }, inputs: '', bytes };

@@ -38,19 +38,20 @@ export const valueDiagnostics = {
     cause: 'The field does not support this kind of template, variable or wildcard.',
     remedy: 'Use the syntax or field that the message names.',
   },
-  InputPending: {
-    severity: 'info',
-    title: 'Object waits for a changed Secret or ConfigMap',
+  PipelineOutdated: {
+    severity: 'error',
+    isTransient: true,
+    title: 'Changed route waits for a Pipeline',
     cause:
-      'A new or edited object refers to a Secret or ConfigMap that has changed, and the API server has not returned the new content yet. The former content may not fit the new version, so the previous version keeps serving, normally for at most 30 s. An edit that only removes a host, path or filter, or that removes a protection without adding one, waits with such objects, because they may replace it.',
-    remedy: "None. If it happens often, remove the cause that the operator's log names.",
+      'The newest version of a Pipeline or GlobalFilter cannot be built, or its Rego policy is still being compiled. Its previous version may lack a protection on which the change of the route relies, so it only serves unchanged routes.',
+    remedy: 'Correct the object that the message names. The route then opens by itself.',
   },
   InputUnread: {
     severity: 'error',
     isTransient: true,
     title: 'Operator cannot read an input',
     cause:
-      'The API server refuses or fails reads of a Secret, a ConfigMap or a kind of policy, and a proxy has no unchanged version of the route to keep.',
+      'The API server refuses or fails reads of a Secret, a ConfigMap or a kind of policy, and the route is new or has changed, or a proxy has no version of it to keep.',
     remedy: "Remove the cause that the operator's log names. The route then opens by itself.",
   },
 } as const;

@@ -18,3 +18,8 @@ export const openPath: PathContent = {
   clientMaxBodySize: 0,
   setHeaders: {},
 };
+
+/** The path still matches its requests, so that they reach no other route, but runs no pipeline and responds with 503. */
+export function closedPath({ through: _through, after: _after, ...path }: PathContent): PathContent {
+  return { ...path, pipeline: null };
+}

@@ -9,7 +9,7 @@ it.each([
   ['one proxy has not reported', { a: 2, b: 2 }, 2, true],
 ])('a new proxy whose fleet says that %s', (_, values, proxies, waits) => {
   using fleet = new Fleet(new FakeClock());
-  const mustWait = compareClosedUnits({ closedKeys: ['a', 'b'] }, fleet);
+  const mustWait = compareClosedUnits(() => ['a', 'b'], fleet);
   expect(mustWait()).toBe(true);
   fleet.receive('requests', { values: {}, proxies: 3 });
   fleet.receive('closed', { values, proxies });
@@ -21,7 +21,7 @@ it('reports nothing until a unit is closed, and withdraws the report when the un
   const reports: unknown[] = [];
   fleet.report = (_, payload) => reports.push(payload) > 0;
   const unread = { closedKeys: [] as string[] };
-  expect(compareClosedUnits(unread, fleet)()).toBe(false);
+  expect(compareClosedUnits(() => unread.closedKeys, fleet)()).toBe(false);
   for (unread.closedKeys of [[], ['a'], []]) fleet.sendNow('closed');
   expect(reports).toEqual([{ a: 1 }, {}]);
 });

@@ -3,23 +3,22 @@
 // useless if all proxies have closed the unit, so each proxy reports its closed units to the fleet.
 
 import type { Fleet } from './fleet.ts';
-import type { UnreadUnits } from '#proxy/runtime/sources/unread/unread-units.ts';
 
 /** Starts the reports. The returned function says whether another proxy may serve something that this one has closed. */
 export function compareClosedUnits(
-  unread: Pick<UnreadUnits, 'closedKeys'>,
+  closedKeys: () => readonly string[],
   fleet: Pick<Fleet, 'reports' | 'state'>,
 ): () => boolean {
   let hasReported = false;
   fleet.reports('closed', () => {
-    const { closedKeys } = unread;
-    hasReported ||= closedKeys.length > 0;
-    return hasReported ? Object.fromEntries(closedKeys.map((key) => [key, 1])) : null;
+    const keys = closedKeys();
+    hasReported ||= keys.length > 0;
+    return hasReported ? Object.fromEntries(keys.map((key) => [key, 1])) : null;
   });
   return () => {
     const closed = fleet.state('closed');
     // Proxies of all releases report their requests, so a proxy that says nothing about closed units counts as serving.
     const proxies = Math.max(fleet.state('requests')?.proxies ?? Infinity, closed?.proxies ?? 0);
-    return unread.closedKeys.some((key) => closed?.values[key] !== proxies);
+    return closedKeys().some((key) => closed?.values[key] !== proxies);
   };
 }

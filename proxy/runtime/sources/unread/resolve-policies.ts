@@ -5,6 +5,7 @@
 //   the proxy has the route closed      it stays closed
 //   the route is new or has changed     it waits: closed until the lists are overdue, then open
 
+import { closedPath } from '#proxy/common/contract/units/open-path.ts';
 import type { AnyUnit, OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 
@@ -57,11 +58,7 @@ function idOf({ path, pathPrefix, pathRegexp, methods, headers, queries }: PathC
 }
 
 function closedRule(rule: RuleContent, closed: ReadonlySet<string>): RuleContent {
-  const close = ({ through: _through, after: _after, ...path }: PathContent): PathContent => ({
-    ...path,
-    pipeline: null,
-  });
-  return { ...rule, paths: rule.paths.map((path) => (closed.has(idOf(path)) ? close(path) : path)) };
+  return { ...rule, paths: rule.paths.map((path) => (closed.has(idOf(path)) ? closedPath(path) : path)) };
 }
 
 /** Without passthrough, TLS ends at the gateway, and the host's rules decide. */

@@ -52,6 +52,11 @@ export class UnreadUnits {
     return closed.map(([name]) => shortDigest(`${name} ${this.running(name)?.hash ?? ''}`));
   }
 
+  /** The keys of the objects whose units have the former content of a Secret or ConfigMap. */
+  get outdated(): Set<string> {
+    return new Set([...this.stamps.values()].flatMap(({ outdated = [] }) => outdated));
+  }
+
   get rejections(): Rejection[] {
     return [...this.resolved.values()].flatMap(({ rejection }) => rejection ?? []);
   }
