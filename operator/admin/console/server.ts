@@ -5,6 +5,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { z } from 'zod';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { type Address, joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { QueueFullError, TaskQueue } from '#proxy/common/primitives/task-queue.ts';
 import {
   bearerToken,
   closeServer,
@@ -20,7 +21,6 @@ import type { ErrorBody, SessionInfo } from './api.ts';
 import { consoleLimits } from './limits.ts';
 import { whyNotLocal } from './access/local-guard.ts';
 import { loadPageFiles, type PageFile } from './page-files.ts';
-import { TaskQueue } from './task-queue.ts';
 import type { SignIn, Viewer } from './access/viewer.ts';
 
 export interface ApiCall {
@@ -118,6 +118,7 @@ export async function startConsoleServer({
 
   const refusalOf = (error: unknown): Refusal => {
     if (error instanceof Refusal) return error;
+    if (error instanceof QueueFullError) return new Refusal(429, 'The operator is busy. Try again in a moment.');
     // Open pages repeat their requests every second, so each fault is logged once.
     const fault = String(error);
     if (!failing.has(fault) && failing.size < 100) {

@@ -3,6 +3,7 @@
 import { routeName, unitOf, type Units } from '#operator/admin/traffic/names.ts';
 import { titleOf } from '#operator/resources/object.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
+import { forMarkup } from '#proxy/common/primitives/text/markup.ts';
 import type { Redacted } from '#proxy/telemetry/samples/redact.ts';
 import type { TestGateway } from './gateway.ts';
 import { serverOf } from './run-test.ts';
@@ -75,6 +76,5 @@ export function junitXml(results: readonly Result[]): string {
 }
 
 function xml(text: string): string {
-  const allowed = escapeControlsInLines(text).replaceAll(/[\uFFFE\uFFFF]/g, '\uFFFD');
-  return allowed.replaceAll(/[<>&"]/g, (char) => `&#${char.codePointAt(0)};`);
+  return forMarkup(escapeControlsInLines(text).replaceAll(/[\uFFFE\uFFFF]/g, '\uFFFD'));
 }

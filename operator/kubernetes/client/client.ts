@@ -11,6 +11,7 @@ import {
 import { Agent as HttpsAgent, type AgentOptions as HttpsOptions, request as httpsRequest } from 'node:https';
 import { tryJson, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
+import { retryAfterMs } from '#proxy/common/primitives/retry-after.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
 import { parseObjects } from '#operator/resources/pipeline/long-numbers.ts';
@@ -56,11 +57,11 @@ export class ApiError extends Error {
   /** From Retry-After; 0 when there is none. */
   readonly retryAfterMs: number;
 
-  constructor(status: number, body: { reason?: unknown; message?: unknown }, retryAfterMs = 0) {
+  constructor(status: number, body: { reason?: unknown; message?: unknown }, waitMs = 0) {
     super(typeof body.message === 'string' && body.message !== '' ? body.message.slice(0, 500) : `status ${status}`);
     this.status = status;
     this.reason = typeof body.reason === 'string' ? body.reason : '';
-    this.retryAfterMs = retryAfterMs;
+    this.retryAfterMs = waitMs;
   }
 }
 
@@ -332,10 +333,9 @@ async function refusal(status: number, response: IncomingMessage): Promise<ApiEr
     if (length > maxErrorBodyBytes) throw new AnswerError('the error response is too long');
     text += chunk.toString('utf8');
   }).catch(() => undefined); // the status says enough
-  const seconds = Number(response.headers['retry-after']);
-  const retryAfterMs = Number.isFinite(seconds) && seconds > 0 ? seconds * 1000 : 0;
+  const waitMs = retryAfterMs(response.headers['retry-after'], Date.now()) ?? 0;
   const body = tryJson(text);
-  return new ApiError(status, body === undefined ? { message: text.trim() } : mappingOf(body), retryAfterMs);
+  return new ApiError(status, body === undefined ? { message: text.trim() } : mappingOf(body), waitMs);
 }
 
 function parse(text: string): unknown {

@@ -1,10 +1,11 @@
 // BodyReplacer: requests an uncompressed response from the server, and replaces strings in it after the flow has ended.
 
+import { forMarkup } from '#proxy/common/primitives/text/markup.ts';
 import { matchContentTypes } from '#proxy/toolkit/compression/content-types.ts';
 import { adjustValidators, hasChangedCopy } from '#proxy/pipeline/bodies/content-fields.ts';
 import { defineFilter, type PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { transformResponse } from '#proxy/pipeline/bodies/transform.ts';
-import { forJson, forMarkup } from '#proxy/toolkit/variables/bytes.ts';
+import { forJson } from '#proxy/toolkit/variables/bytes.ts';
 import { compileText, variablesIn } from '#proxy/toolkit/variables/text.ts';
 import { type Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
 import { Compression, postponeCompression } from '#proxy/toolkit/compression/compression.ts';

@@ -1,12 +1,13 @@
 // Compiles the actions of a step.
 
+import { forMarkup } from '#proxy/common/primitives/text/markup.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { declaredOver, LimitedBody, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
 import { hasParentSegment, joinedPath, prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
-import { forHeader, forJson, forMarkup, forPath, forUrl, toBytes } from '#proxy/toolkit/variables/bytes.ts';
+import { forHeader, forJson, forPath, forUrl, toBytes } from '#proxy/toolkit/variables/bytes.ts';
 import { compileText, compileUrl } from '#proxy/toolkit/variables/text.ts';
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { isLoggedSlot } from '#proxy/pipeline/record-slots.ts';

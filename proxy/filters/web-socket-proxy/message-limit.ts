@@ -8,6 +8,7 @@
 import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
+import { type FrameHead, readFrameHead } from '#proxy/protocols/http1/websocket-head.ts';
 
 interface Direction {
   /** Maximum message size in bytes; -1 = unlimited. */
@@ -52,7 +53,7 @@ export class LimitedMessages extends BodyRelay {
     while (at < bytes.length) {
       if (this.payload === 0) {
         if (this.closing) break;
-        const head = readHead(bytes, at);
+        const head = readFrameHead(bytes, at);
         if (head === null) {
           // A copy, because the bytes may be part of a larger read.
           this.rest = Buffer.from(bytes.subarray(at));
@@ -99,28 +100,4 @@ export class LimitedMessages extends BodyRelay {
     this.message = (opcode === 0 ? this.message : 0) + payload;
     return this.direction.limit >= 0 && this.message > this.direction.limit;
   }
-}
-
-interface FrameHead {
-  readonly opcode: number;
-  readonly length: number;
-  readonly payload: number;
-}
-
-/** Null if the frame header is incomplete. */
-function readHead(data: Buffer, at: number): FrameHead | null {
-  const left = data.length - at;
-  if (left < 2) return null;
-  const second = data[at + 1] as number;
-  const short = second & 0x7f;
-  const extended = short === 126 ? 2 : short === 127 ? 8 : 0;
-  const length = 2 + extended + (second < 0x80 ? 0 : 4);
-  if (left < length) return null;
-  const payload =
-    extended === 0
-      ? short
-      : extended === 2
-        ? data.readUInt16BE(at + 2)
-        : data.readUInt32BE(at + 2) * 2 ** 32 + data.readUInt32BE(at + 6);
-  return { opcode: (data[at] as number) & 0x0f, length, payload };
 }

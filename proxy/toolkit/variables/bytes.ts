@@ -20,11 +20,6 @@ export const forParameter = escaping(/[^\w.~-]/);
 /** A value can never end its header field. */
 export const forHeader = escaping(/[^\t -~\x80-\xff]/);
 
-/** For HTML and XML. */
-export function forMarkup(bytes: string): string {
-  return bytes.replaceAll(/[&<>"']/g, (byte) => `&#${byte.charCodeAt(0)};`);
-}
-
 export function forJson(bytes: string): string {
   return JSON.stringify(bytes).slice(1, -1);
 }

@@ -8,11 +8,11 @@ import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
+import { TaskQueue } from '#proxy/common/primitives/task-queue.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import { ClusterRights, type Review } from './cluster-rights.ts';
 import { consoleLimits } from '../limits.ts';
-import { TaskQueue } from '../task-queue.ts';
 import type { SignIn, Viewer } from './viewer.ts';
 
 type Caller = Viewer & Pick<ClusterRights, 'mayUpdate'>;

@@ -3,6 +3,7 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
+import { TaskQueue } from '#proxy/common/primitives/task-queue.ts';
 import { threadCpuMs } from '#proxy/common/process/clock.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { TimeShares } from '#proxy/common/process/time-shares.ts';
@@ -26,7 +27,6 @@ import { failuresQuery, listFailures, listSample, sampleQuery } from './request-
 import type { Answer } from '../server.ts';
 import { listBrokers, listCalls, listMesh, showBroker } from './service-views.ts';
 import type { ConsoleSource } from '../source.ts';
-import { TaskQueue } from '../task-queue.ts';
 import { exportUsage, listUsage } from './usage-view.ts';
 import type { ViewContext } from './view-context.ts';
 

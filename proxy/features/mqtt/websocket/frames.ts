@@ -1,6 +1,8 @@
 // WebSocket frames (RFC 6455 5) as MQTT uses them: binary data only, whose frame boundaries mean nothing (MQTT 5.0, 6.0).
 // Data is therefore passed on as it arrives, and a frame of any length needs no buffer.
 
+import { readFrameHead } from '#proxy/protocols/http1/websocket-head.ts';
+
 export const opcodes = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 export const closeCodes = { normal: 1000, protocolError: 1002, unsupportedData: 1003 } as const;
 
@@ -12,7 +14,7 @@ export interface FrameSink {
 }
 
 const empty = Buffer.alloc(0);
-const maxFrameHeaderBytes = 14;
+const maxDataFrameBytes = 2 ** 48 - 1;
 const maxControlFrameBytes = 125;
 
 /** A whole frame from the server, which does not mask. */
@@ -66,15 +68,12 @@ export class FrameReader {
     const first = data.readUInt8(0);
     const second = data.readUInt8(1);
     if ((first & 0x70) !== 0 || (second & 0x80) === 0) return this.close(closeCodes.protocolError);
-    const declaredLength = second & 0x7f;
-    const size = declaredLength === 127 ? maxFrameHeaderBytes : declaredLength === 126 ? 8 : 6;
-    if (data.length < size) return 0;
-    if (declaredLength === 127 && data.readUInt16BE(2) !== 0) return this.close(closeCodes.protocolError);
-    const length =
-      declaredLength === 127 ? data.readUIntBE(4, 6) : declaredLength === 126 ? data.readUInt16BE(2) : declaredLength;
+    const head = readFrameHead(data, 0);
+    if (head === null) return 0;
+    const { opcode, length: size, payload: length } = head;
+    if (length > maxDataFrameBytes) return this.close(closeCodes.protocolError);
     data.copy(this.mask, 0, size - 4, size);
     this.offset = 0;
-    const opcode = first & 0x0f;
     const isLast = first >= 0x80;
     if (opcode >= opcodes.close) {
       if (!isLast || length > maxControlFrameBytes || opcode > opcodes.pong)

@@ -7,6 +7,7 @@ import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Transport, maxResponseBytes } from '#operator/features/registries/discovery/transport.ts';
 import { type Fields, scalarText } from '#operator/features/registries/discovery/metadata.ts';
+import { TaskQueue } from '#proxy/common/primitives/task-queue.ts';
 import { httpApi, illegalName } from './http-api.ts';
 
 const portOffset = 1000;
@@ -23,8 +24,7 @@ export class GrpcConnection {
   private readonly transport: Transport;
   private readonly session: ClientHttp2Session;
   private readonly end = Promise.withResolvers<void>();
-  private readonly waiting: (() => void)[] = [];
-  private calls = 0;
+  private readonly calls = new TaskQueue(maxCalls, Infinity);
   private requestId = 0;
 
   static async open(transport: Transport): Promise<GrpcConnection> {
@@ -51,20 +51,14 @@ export class GrpcConnection {
   }
 
   /** Returns the body of a successful response. */
-  async call(type: string, body: Fields = {}): Promise<Fields> {
-    if (this.calls < maxCalls) this.calls++;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
-    try {
+  call(type: string, body: Fields = {}): Promise<Fields> {
+    return this.calls.run(async () => {
       const answer = await httpApi(this.transport).authorized(
         (accessToken) => this.unary({ type, body, headers: accessToken === undefined ? {} : { accessToken } }),
         ({ errorCode }) => errorCode === codes.denied,
       );
       return successful(answer);
-    } finally {
-      const next = this.waiting.shift();
-      if (next === undefined) this.calls--;
-      else next();
-    }
+    });
   }
 
   close(): void {

@@ -1,5 +1,6 @@
 // Eureka's REST API, in JSON and XML.
 
+import { forMarkup } from '#proxy/common/primitives/text/markup.ts';
 import type { Registration } from '../registration.ts';
 import { instanceId, json, notEmulated, notKnownYet, text, textIn, type Answer, type Question } from './answer.ts';
 import type { Catalog, ListedService } from './catalog.ts';
@@ -114,5 +115,5 @@ function elementXml(name: string, value: string | number | Element): string {
 }
 
 function escaped(value: Element[string]): string {
-  return typeof value === 'object' ? '' : String(value).replaceAll(/[<>&"]/g, (char) => `&#${char.charCodeAt(0)};`);
+  return typeof value === 'object' ? '' : forMarkup(String(value));
 }

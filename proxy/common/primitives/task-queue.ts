@@ -1,6 +1,6 @@
-import { Refusal } from '#proxy/common/process/http-server.ts';
+export class QueueFullError extends Error {}
 
-/** Runs a few tasks at a time. A bounded number wait in order, and any more are rejected. */
+/** Runs a few tasks at a time. Up to `maxWaiting` wait in order, and any more are rejected with QueueFullError. */
 export class TaskQueue {
   private free: number;
   private readonly maxWaiting: number;
@@ -14,7 +14,7 @@ export class TaskQueue {
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.free > 0) this.free--;
     else if (this.waiting.length < this.maxWaiting) await new Promise<void>((resolve) => this.waiting.push(resolve));
-    else throw new Refusal(429, 'The operator is busy. Try again in a moment.');
+    else throw new QueueFullError('too many tasks are waiting');
     try {
       return await task();
     } finally {
