@@ -16,6 +16,7 @@ import {
   sharedDialect,
   sharedWithOperator,
 } from './table.ts';
+import { textDecoders } from './decoders.ts';
 import { nodeInternalsFolder, usesNodeInternals } from './node-internals.ts';
 import { readsWallClock, wallClockReaders } from './wall-clock.ts';
 import { messageReaders, searchesInMessage } from './wording.ts';
@@ -37,6 +38,8 @@ export function checkFile(file: string, text: string): string[] {
   }
   if (readsWallClock(text) && !isIn(file, wallClockReaders))
     findings.push(`${file}: reads the wall clock; see hack/check/boundaries/wall-clock.ts for what to use instead`);
+  if (text.includes('new TextDecoder(') && !isIn(file, textDecoders))
+    findings.push(`${file}: decodes text itself; see hack/check/boundaries/decoders.ts for what to use instead`);
   if (usesNodeInternals(text) && !isIn(file, [nodeInternalsFolder]))
     findings.push(`${file}: uses Node's internals; move that use to ${nodeInternalsFolder}`);
   if (searchesInMessage(text) && !isIn(file, messageReaders))

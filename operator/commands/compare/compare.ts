@@ -39,7 +39,7 @@ export const compareFields = {
   requests: z
     .string()
     .default('')
-    .describe('access log, list of URLs or CSV table, or - for standard input; default: the paths of the Ingresses'),
+    .describe('access log or list of URLs, or - for standard input; default: the paths of the Ingresses'),
   host: z
     .string()
     .toLowerCase()

@@ -16,7 +16,7 @@ export interface LoggedRequest {
 
 type Parts = Readonly<Partial<Record<keyof LoggedRequest, string | undefined>>>;
 
-export const maxLineLength = 32_768;
+const maxLineLength = 32_768;
 const formats = [
   // A list: `[METHOD] [https://]host/path`.
   /^(?:(?<method>[A-Z]+|[Gg]et|[Hh]ead)\s+)?(?:(?:[Hh]ttps?|HTTPS?):\/\/)?(?<host>[\p{L}\w][\p{L}\p{M}\w.-]*(?::\d+)?)?(?<target>[/?#]\S*)?$/u,

@@ -35,10 +35,7 @@ const failures: readonly string[] = [...changeKinds, 'undecided', 'skipped'];
 
 export const diffFields = {
   from: z.string().default('').describe('the old state: a folder, a file or a git revision; default: the cluster'),
-  requests: z
-    .string()
-    .default('')
-    .describe('access log, list of URLs or CSV table, to show what share each change touches'),
+  requests: z.string().default('').describe('access log or list of URLs, to show what share each change touches'),
   host: z.string().default('').describe('host of logged requests that have none'),
   failOn: z
     .string()

@@ -26,7 +26,7 @@ export async function readApiFile(file: string, options: ApiOptions, stdin?: () 
         : messageOf(error);
     throw new Error(`cannot read ${file}: ${reason}`, { cause: error });
   }
-  const text = fileText(bytes);
+  const text = fileText(bytes, file);
   const asCommand = { ...options, skipPatternsName: '--skip-unsupported-patterns' };
   let api = readApi(text, asCommand);
   const isConverted = 'fault' in api && api.isConvertible === true;

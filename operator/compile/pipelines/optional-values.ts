@@ -25,7 +25,7 @@ function withoutMissing(read: Reader, { schema, spec: written, source, place }: 
   for (const use of sourcesIn(schema.spec, written)) {
     // An earlier reduction may have removed the field.
     if (use.path.reduce<unknown>(memberOf, spec) === undefined) continue;
-    const found = optionalText(read, { valueFrom: use.source }, source.origin);
+    const found = optionalText(read, { valueFrom: use.source }, source.origin, () => '');
     // An unread value may exist, so proxies keep the build that has it.
     if (typeof found === 'string' || found.placeholder !== undefined) continue;
     const reduced = schema.withoutValue?.(spec, use.path) ?? withoutHealthCheck(schema, spec, use);

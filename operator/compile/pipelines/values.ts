@@ -5,7 +5,7 @@
 import { memoizedWalk } from '#proxy/common/primitives/schema/memoized-walk.ts';
 import { placeholderWarning } from '#operator/resources/validation/placeholder.ts';
 import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
-import { type FilterSchema, isModuleAt } from '#proxy/common/contract/filter-schema.ts';
+import { type FilterSchema, isModuleAt, type ValueFinding } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import {
   isElsewhere,
@@ -18,7 +18,7 @@ import {
 import { formatPath, withOtherEffect, closing } from '#operator/resources/validation/finding.ts';
 import { type FolderValue, namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf, titleOf } from '#operator/resources/object.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { EncodingError, fileText, tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { Source } from '../engine/emit.ts';
 import { compiledPolicy, declaresSecrets, moduleRefusal } from './filter-code.ts';
 import { refusal } from '../tenancy/grants.ts';
@@ -174,17 +174,25 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
     if (found.error !== undefined) findings.push(diagnostic('ValueInvalid', object, field, found.error));
     // The values of filters without a role are users' code.
     const isCredential = (holder === 'Secret' || source.secretKeyRef !== undefined) && filter.schema.role !== undefined;
-    const warning =
-      isCredential && found.base64.length <= maxLength
-        ? placeholderWarning(fileText(Buffer.from(found.base64, 'base64')))
-        : null;
+    const text =
+      isCredential && found.base64.length <= maxLength ? tryFileText(Buffer.from(found.base64, 'base64')) : null;
+    const warning = typeof text === 'string' ? placeholderWarning(text) : null;
     if (warning !== null)
       findings.push(diagnostic('SuspiciousValue', object, field, aboutValue(source, user.origin, warning)));
-    for (const [message, code] of filter.schema.checkValue?.(filter.spec, formatPath(path), found.base64) ?? []) {
+    for (const [message, code] of checkValue(filter, formatPath(path), found.base64)) {
       findings.push(diagnostic(code ?? 'ValueInvalid', object, field, aboutValue(source, user.origin, message)));
     }
   }
   return { values, missing, findings };
+}
+
+function checkValue({ schema, spec }: ValueFilter, field: string, base64: string): readonly ValueFinding[] {
+  try {
+    return schema.checkValue?.(spec, field, base64) ?? [];
+  } catch (error) {
+    if (error instanceof EncodingError) return [[error.fault]];
+    throw error;
+  }
 }
 
 function aboutValue({ secretKeyRef, configMapKeyRef, file }: ValueSource, origin: Origin, fault: string): Statement {
@@ -232,19 +240,25 @@ export function valuesIn(
 /**
  * For a field outside of pipelines, without which requests are still served. `missing` says why, with a remedy.
  * `placeholder` is set if the value is only unread. A caller that puts it into a unit lets proxies keep their build.
+ * A value for which `decode` throws EncodingError counts as missing.
  */
 export function optionalText(
   read: Reader,
   field: SourcedText,
   origin: Origin,
-  decode: (bytes: Buffer) => string = String,
+  decode: (bytes: Buffer) => string = fileText,
 ): string | { readonly missing: Statement; readonly placeholder?: string } {
   if (typeof field === 'string') return field;
   const found = valueOf(read, field.valueFrom, { origin }, { object: origin, path: '' });
   if (!('cell' in found)) return { missing: withOtherEffect(found, '') };
   const { base64, placeholder } = found;
-  if (placeholder === undefined) return decode(Buffer.from(base64, 'base64'));
-  return { missing: aboutValue(field.valueFrom, origin, unreadFault), placeholder };
+  if (placeholder !== undefined) return { missing: aboutValue(field.valueFrom, origin, unreadFault), placeholder };
+  try {
+    return decode(Buffer.from(base64, 'base64'));
+  } catch (error) {
+    if (error instanceof EncodingError) return { missing: aboutValue(field.valueFrom, origin, error.fault) };
+    throw error;
+  }
 }
 
 interface ValueUser {

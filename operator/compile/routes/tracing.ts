@@ -13,7 +13,7 @@ import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { readPem } from '#proxy/common/primitives/crypto/pem.ts';
+import { pemText, readPem } from '#proxy/common/primitives/crypto/pem.ts';
 import type { TracingSpec } from '#operator/resources/http-server/tracing.ts';
 import type { Reader } from '../engine/graph.ts';
 import { shortNameWarning } from '../upstreams/short-names.ts';
@@ -153,7 +153,7 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
     const login = `${exporter.login.username}:${password.replace(/\r?\n$/, '')}`;
     headers['authorization'] = `Basic ${Buffer.from(login).toString('base64')}`;
   }
-  const caText = optionalText(read, exporter.ca ?? '', origin);
+  const caText = optionalText(read, exporter.ca ?? '', origin, pemText);
   if (typeof caText !== 'string') return { field: 'ca', ...caText.missing };
   const ca = caText === '' || url.startsWith('http:') ? '' : readPem(caText, 'ca');
   if (typeof ca !== 'string') return { field: 'ca', message: `no spans are exported, because \`ca\` ${ca.fault}` };

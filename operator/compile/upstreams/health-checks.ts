@@ -7,7 +7,7 @@ import {
   shortestCheckIntervalMs,
 } from '#proxy/common/contract/units/balancing.ts';
 import { type SourcedText, sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { EncodingError, fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { compile, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
@@ -23,11 +23,17 @@ export function healthOf(pool: Pool, warn: Warn, values: FilterValues = {}): { r
   const at = pool.healthCheck === undefined ? 'loadBalance.healthCheck' : 'healthCheck';
   const { http, ws, grpc } = pool.healthCheck ?? {};
   const probes = new Map<string, ProbeContent>();
-  if (http !== undefined) probes.set(`${at}.http`, probeOf('http', http, values));
-  if (ws !== undefined) probes.set(`${at}.ws`, probeOf('websocket', ws, values));
-  if (grpc !== undefined)
-    probes.set(at, { ...probeOf('grpc', check, values), method: 'POST', target: grpc.service ?? '' });
-  if (probes.size === 0) probes.set(at, probeOf('http', check, values));
+  try {
+    if (http !== undefined) probes.set(`${at}.http`, probeOf('http', http, values));
+    if (ws !== undefined) probes.set(`${at}.ws`, probeOf('websocket', ws, values));
+    if (grpc !== undefined)
+      probes.set(at, { ...probeOf('grpc', check, values), method: 'POST', target: grpc.service ?? '' });
+    if (probes.size === 0) probes.set(at, probeOf('http', check, values));
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    warn(at, `servers are not checked, because ${error.message}`);
+    return {};
+  }
   for (const [path, probe] of probes) {
     const [fault] = faultsOf(probe);
     if (fault === undefined) continue;
@@ -59,7 +65,10 @@ function probeOf(kind: ProbeContent['kind'], request: Request, values: FilterVal
   const resolved = (field: SourcedText): string =>
     typeof field === 'string'
       ? field
-      : fileText(Buffer.from(values[sourceId(field.valueFrom)]?.base64 ?? '', 'base64')).trim();
+      : fileText(
+          Buffer.from(values[sourceId(field.valueFrom)]?.base64 ?? '', 'base64'),
+          sourceId(field.valueFrom),
+        ).trim();
   const { port, protocol, scheme, uri = '', path = '', method = '', username = '', password = '', match } = request;
   const { statusCodes = [], headers = [], body } = match ?? {};
   // Base64 would hide the placeholder of an unread password.

@@ -52,7 +52,10 @@ function stateFile(file: string): Storage {
   return {
     name: file,
     read: () =>
-      readFile(file).then(fileText, (error: Error) => (codeOf(error) === 'ENOENT' ? '' : Promise.reject(error))),
+      readFile(file).then(
+        (bytes) => fileText(bytes, file),
+        (error: Error) => (codeOf(error) === 'ENOENT' ? '' : Promise.reject(error)),
+      ),
     async write(text) {
       await replaceFile(file, text);
       return true;

@@ -8,7 +8,7 @@ import type { Extension } from '#operator/extension.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { openApiValidatorSchema } from '#proxy/filters/schemas.ts';
 import { readApi } from './compile/read-api.ts';
 
@@ -24,7 +24,8 @@ function compile(base64: string, spec: Mapping): CompiledText {
     openApiValidatorSchema.spec.parse(spec);
   const options = { basePath, multiSegmentParameters, skipFormats, skipUnsupportedPatterns };
   return getOrInsert<string, CompiledText>(compiled, digest([shortDigest(base64), JSON.stringify(options)]), () => {
-    const api = readApi(fileText(Buffer.from(base64, 'base64')), options);
+    const text = tryFileText(Buffer.from(base64, 'base64'), 'the document');
+    const api = typeof text === 'string' ? readApi(text, options) : { fault: text.message };
     // An invalid document becomes an empty text. Proxies reject that text, and so keep the previous version of the
     // pipeline.
     if ('fault' in api) return { base64: '', findings: [['ValueInvalid', api.fault]] };

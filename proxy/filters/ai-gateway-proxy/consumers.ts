@@ -2,7 +2,6 @@
 // its `consumerSelector` matches. The limits of a Consumer that an earlier filter has admitted apply too.
 
 import { budgetLimits, keyDigest } from '#proxy/common/contract/units/consumers-unit.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { Consumer, ConsumerDirectory, consumerSlot } from '#proxy/pipeline/consumer-directory.ts';
 import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { accessRefusal, consumerWithIdentity, consumerWithKey } from '#proxy/toolkit/consumers/identify.ts';
@@ -75,7 +74,7 @@ function listedConsumers(
     ...fields,
     ...budgetLimits(budget),
     rank: String(index).padStart(4),
-    keys: keys.map((key) => ({ digest: keyDigest(fileText(scope.bytes(key)).trim()) })),
+    keys: keys.map((key) => ({ digest: keyDigest(scope.value(key).trim()) })),
   }));
   const directory = new ConsumerDirectory(controller);
   directory.add({ consumers, plans: [] });

@@ -22,7 +22,7 @@ export const custom = defineFilter({
   async create(spec, scope) {
     const source = { valueFrom: moduleSource(spec.module) };
     const bytes = scope.bytes(source);
-    const { code, placeOf }: Bundle = isBundle(bytes) ? unpack(bytes) : { code: fileText(bytes) };
+    const { code, placeOf }: Bundle = isBundle(bytes) ? unpack(bytes) : { code: fileText(bytes, 'the module') };
     const name = moduleName(spec.module);
     // A module from a ConfigMap has no file, and finds packages from the working directory.
     const file = scope.fileOf(source) || path.resolve(name.replaceAll('/', '_'));
@@ -96,7 +96,7 @@ function closedForMissingSecret(fields: readonly SecretField[], scope: FilterSco
 /** Trims a source's text, because editors and `echo` add a line break. Refuses an empty key, with which anybody could sign. */
 function secretText(scope: FilterScope, value: SourcedText): string {
   if (typeof value === 'string') return value;
-  const text = fileText(scope.bytes(value)).trim();
+  const text = scope.value(value).trim();
   if (text === '') throw new Error(`${sourceId(value.valueFrom)} is empty; store the value there`);
   return text;
 }

@@ -5,7 +5,6 @@ import { type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { dropOtherSpellings, keepHeader } from '#proxy/protocols/exchange/copies.ts';
 import { splitPrefix } from '#proxy/toolkit/shared-data/custom-data.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { matchPath } from '#proxy/toolkit/fields/path-match.ts';
 import { type HeaderLookupSpec, headerLookupSchema, sourceOfPrefix } from './schema.ts';
 import { readTable, type Table } from './table.ts';
@@ -46,7 +45,7 @@ export const headerLookup = defineFilter({
 
 function entriesOf({ headerSetters, data = '', etcdPrefix = '' }: HeaderLookupSpec, scope: FilterScope): Table {
   const source = sourceOfPrefix(etcdPrefix);
-  const table = readTable(fileText(scope.bytes(source === null ? data : { valueFrom: source })), headerSetters);
+  const table = readTable(scope.value(source === null ? data : { valueFrom: source }), headerSetters);
   if (typeof table === 'string') throw new Error(`\`${source === null ? 'data' : 'etcdPrefix'}\` ${table}`);
   return table;
 }

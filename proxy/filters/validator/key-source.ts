@@ -80,9 +80,10 @@ function keysOf({ algorithm, secret, publicKey = '', jwks = '' }: TokenSpec, sco
       throw error;
     }
   };
-  if (jwks !== '') return named('jwks', () => setOf(fileText(withoutGzip(scope.bytes(jwks))), algorithm));
+  if (jwks !== '') return named('jwks', () => setOf(fileText(withoutGzip(scope.bytes(jwks)), '`jwks`'), algorithm));
   if (algorithm === undefined) throw new Error('`algorithm` is missing');
-  if (publicKey !== '') return named('publicKey', () => publicKeyOf(fileText(scope.bytes(publicKey)), algorithm));
+  if (publicKey !== '')
+    return named('publicKey', () => publicKeyOf(fileText(scope.bytes(publicKey), '`publicKey`'), algorithm));
   const bytes = typeof secret === 'string' ? Buffer.from(secret, 'hex') : scope.bytes(secret ?? '');
   return named('secret', () => secretKeys(algorithm, bytes));
 }

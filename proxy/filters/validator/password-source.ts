@@ -7,7 +7,7 @@ import { readUsers, UserFileError, type Users, usersFrom } from '#proxy/toolkit/
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { CustomDataError } from '#proxy/toolkit/shared-data/custom-data.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { listText } from '#proxy/common/primitives/text/file-text.ts';
 import { expiryIn } from '#proxy/common/process/expiry.ts';
 import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-schema.ts';
 import { LdapDirectory } from './ldap/directory.ts';
@@ -58,8 +58,9 @@ function usersOf({ users = '', userFile = '', etcdPrefix = '' }: BasicAuthSpec, 
   const data = sourceOfPrefix(etcdPrefix);
   const field = file !== null ? 'userFile' : data !== null ? 'etcdPrefix' : 'users';
   try {
-    if (data !== null) return usersOfData(fileText(scope.bytes({ valueFrom: data })));
-    return usersOfFile(fileText(scope.bytes(file === null ? users : { valueFrom: file })));
+    if (data !== null) return usersOfData(scope.value({ valueFrom: data }));
+    const bytes = scope.bytes(file === null ? users : { valueFrom: file });
+    return usersOfFile(listText(bytes, { name: `\`basicAuth.${field}\`` }).text);
   } catch (error) {
     if (!(error instanceof UserFileError) && !(error instanceof CustomDataError)) throw error;
     throw new Error(`\`basicAuth.${field}\` ${error.message}`, { cause: error });

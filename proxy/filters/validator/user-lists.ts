@@ -1,10 +1,12 @@
 // Reads and checks the users of basic authentication, for both the operator and the proxy.
 
+import type { ValueFinding } from '#proxy/common/contract/filter-schema.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { isDes } from '#proxy/toolkit/credentials/passwords/password-hash.ts';
 import { type UserEntry, UserFileError, userLines, usersFrom } from '#proxy/toolkit/credentials/passwords/user-file.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { CustomDataError, entryPlace, readEntries } from '#proxy/toolkit/shared-data/custom-data.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { fileText, listText, saveAsUtf8 } from '#proxy/common/primitives/text/file-text.ts';
 
 /** Users as Easegress stores them in etcd: `{key, username, password}`, in which `username` may be missing. */
 export function* usersInData(text: string): Iterable<UserEntry> {
@@ -33,5 +35,14 @@ export function checkUsers(entries: Iterable<UserEntry>): (readonly [message: st
   }
 }
 
-export const checkUserFile = parsedOnce((base64) => checkUsers(userLines(fileText(Buffer.from(base64, 'base64')))));
+export const checkUserFile = parsedOnce((base64): ValueFinding[] => {
+  const { text, skipped } = listText(Buffer.from(base64, 'base64'));
+  const findings = checkUsers(userLines(text));
+  if (skipped.length === 0) return findings;
+  const lines = someOf(skipped.map(String), 5).join(', ');
+  return [
+    [`is not UTF-8 on line ${lines}, so the user there cannot log in; ${saveAsUtf8}`, 'SuspiciousValue'],
+    ...findings,
+  ];
+});
 export const checkUserData = parsedOnce((base64) => checkUsers(usersInData(fileText(Buffer.from(base64, 'base64')))));

@@ -11,7 +11,6 @@ import {
   verdictChannel,
 } from '#proxy/common/contract/reports/firewall.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { DataThread } from '#proxy/pipeline/data-thread.ts';
 import {
@@ -67,7 +66,7 @@ const verdicts = channel(verdictChannel);
 export const waf = defineFilter({
   schema: expandedWafSchema,
   async create(spec, scope) {
-    const rules = buildRuleSet(spec, fileText(scope.bytes(spec.customRules ?? '')));
+    const rules = buildRuleSet(spec, scope.value(spec.customRules ?? ''));
     if (rules.blocks && rules.faults.length > 0) throw new Error(`customRules: ${rules.faults[0]}`);
     const firewall = new Firewall(spec, scope, { rules, blocker: await createBlocker(spec, scope) });
     await firewall.load();

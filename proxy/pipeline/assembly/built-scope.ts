@@ -5,6 +5,7 @@ import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts
 import type { OwnPaths, PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { pathId, sourceId, type SourcedText, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
 import {
   currentVersionOf,
@@ -163,7 +164,7 @@ export class BuiltScope implements FilterScope {
   }
 
   value(field: SourcedText): string {
-    return typeof field === 'string' ? field : this.bytes(field).toString();
+    return typeof field === 'string' ? field : fileText(this.bytes(field), sourceId(field.valueFrom));
   }
 
   bytes(field: SourcedText): Buffer {

@@ -1,6 +1,6 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import { type PemKind, readPem } from '#proxy/common/primitives/crypto/pem.ts';
+import { pemText, type PemKind, readPem } from '#proxy/common/primitives/crypto/pem.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import type { KafkaSpec } from './schema.ts';
 
@@ -27,7 +27,7 @@ function tlsOptions(tls: NonNullable<KafkaSpec['tls']>, scope: FilterScope): Con
   const pem = (name: 'certBase64' | 'keyBase64' | 'rootCertBase64', kind: PemKind): string | undefined => {
     const field = tls[name];
     if (field === undefined || field === '') return undefined;
-    const text = typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
+    const text = pemText(typeof field === 'string' ? Buffer.from(field, 'base64') : scope.bytes(field));
     const read = readPem(text, kind);
     if (typeof read === 'string') return read;
     throw new Error(`\`tls.${name}\` ${read.fault}`);

@@ -3,6 +3,7 @@
 
 import type { StepRequest } from '#proxy/common/contract/units/flow.ts';
 import { isElsewhere, sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -43,8 +44,9 @@ export class RequestAssembler {
     const resolve = (fields: StepRequest['query'], encode: (text: string) => string): Pairs =>
       Object.entries(fields ?? {}).flatMap(([name, field]) => {
         if (!isElsewhere(field)) return [];
-        const bytes = (): Buffer => Buffer.from(values[sourceId(field.valueFrom)] ?? '', 'base64');
-        return [[encode(name), encode(credentialText({ bytes }, field))] as const];
+        const id = sourceId(field.valueFrom);
+        const value = (): string => fileText(Buffer.from(values[id] ?? '', 'base64'), id);
+        return [[encode(name), encode(credentialText({ value }, field))] as const];
       });
     this.sourced = {
       headers: resolve(headers, (text) => Buffer.from(text).toString('latin1')),

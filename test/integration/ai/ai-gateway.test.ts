@@ -60,6 +60,7 @@ const objects = manifest(
       ...['chat', 'rests'].map((name) => chain(name, 'first')),
       ...['hasty', 'retried', 'down'].map((name) => chain(name, name)),
       { name: 'claude-*', targets: [{ provider: 'claude' }] },
+      { name: 'dated', targets: [{ provider: 'second', model: 'dated-2' }] },
       { name: 'both', targets: [{ provider: 'first' }, { provider: 'second' }] },
     ],
     identityClaim: 'groups',
@@ -383,6 +384,14 @@ describe('fallback', () => {
       const { status, headers } = await post('/v1/messages', { ...ask, model: 'claude-busy' });
       expect([status, Number(headers.get('retry-after')) > 300, ...counts()]).toEqual([429, true, 2, 3]);
     }
+  });
+
+  it('tells the client of a translated call to wait until the date that the provider has named', async () => {
+    second.scripts.push(
+      json(failure('slow down'), 429, { 'Retry-After': new Date(Date.now() + 500_000).toUTCString() }),
+    );
+    const { status, headers } = await post('/v1/messages', { ...ask, model: 'dated' });
+    expect([status, Number(headers.get('retry-after')) > 300]).toEqual([429, true]);
   });
 
   it('happens after retries, an open breaker and a refused connection', async () => {

@@ -74,6 +74,13 @@ describe('a password file', () => {
     expect(world.output() + JSON.stringify(world.logs)).not.toMatch(/hunter2|fjJ42/);
   });
 
+  it('loses only the user whose line is not UTF-8', async () => {
+    await using world = await serve({ passwd: Buffer.from(passwd, 'latin1') });
+    const zoe = { username: 'zoë a', password: 'pä:ss' };
+    expect([await connackCode(world.port, ada), await connackCode(world.port, zoe)]).toEqual([0, notAuthorized]);
+    await expect.poll(world.output).toContain('line 3 is not UTF-8');
+  });
+
   it('with `anonymous` admits clients without a name, and disconnects a user who is removed', async () => {
     await using world = await serve({}, { anonymous: true });
     expect(await connackCode(world.port, { username: 'eve' })).toBe(notAuthorized);

@@ -8,7 +8,7 @@ import { gzipSync } from 'node:zlib';
 import { build, type BuildFailure, type BuildOptions, type Metafile, type OnLoadResult, stop } from 'esbuild-wasm';
 import { maxBundleBytes, maxUnpackedBytes, sourceMapMark } from '#proxy/common/contract/bundled-code.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { isInside, readInside, signatureOf } from '../manifest-folder.ts';
 import { readTsconfigs, type Tsconfigs } from './tsconfigs.ts';
@@ -175,7 +175,11 @@ class Build {
     if (contents === null && !isOwn && this.usesBrowserFiles) return { contents: '' };
     if (!Buffer.isBuffer(contents)) return { errors: [{ text: `${name}: ${contents?.message ?? 'it is gone'}` }] };
     if (!/\.(?:[cm]?[jt]sx?|json|txt)$/.test(file)) return { contents, loader: 'default' };
-    const text = fileText(contents);
+    const text = tryFileText(contents, name);
+    if (typeof text !== 'string') {
+      // Users cannot correct a package, and esbuild reads its bytes as Node would.
+      return isOwn ? { errors: [{ text: text.message }] } : { contents, loader: 'default' };
+    }
     if (this.target === 'local filter' && path.dirname(file) !== this.folder) {
       this.needsItsPlace ||= /\bimport(?:\.meta|\()|\brequire\b|__dirname|__filename/.test(text);
     }

@@ -4,7 +4,7 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { type FileValue, type FolderValue, maxDocumentBytes } from '#operator/resources/named-file.ts';
 import type { FileReference } from '#operator/resources/references.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { isInside, readInside, signatureOf } from '../manifest-folder.ts';
 import { readTsconfigs } from './tsconfigs.ts';
 
@@ -51,8 +51,9 @@ export async function readNamed(
   const asItIs = { inputs: own, value: { data: contents.toString('base64'), path: absolute } };
   const isLocalFilter = code === 'filter' && !portable;
   if (code === undefined) return asItIs;
-  // Starting the bundler takes seconds, and Node loads a single file by itself.
-  if (isLocalFilter && !(await mayImportFiles(root, absolute, fileText(contents)))) return asItIs;
+  const text = tryFileText(contents);
+  // Starting the bundler takes seconds, and Node loads a single file by itself. The bundler reports a file that is not text.
+  if (isLocalFilter && typeof text === 'string' && !(await mayImportFiles(root, absolute, text))) return asItIs;
   const { bundle } = await import('./bundler.ts');
   const { result, needsItsPlace, ...read } = await bundle(root, absolute, isLocalFilter ? 'local filter' : code);
   const inputs = new Map([...read.inputs, ...own]);

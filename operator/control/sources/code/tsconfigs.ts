@@ -2,7 +2,7 @@
 
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { isInside, readInside } from '../manifest-folder.ts';
 
 /** By absolute path. A missing file has no bytes. */
@@ -18,8 +18,11 @@ export async function readTsconfigs(root: string, folder: string, found: Tsconfi
     const { signature, contents } = await readInside('/', file);
     const bytes = Buffer.isBuffer(contents) ? contents : Buffer.alloc(0);
     found.set(file, { signature, bytes });
+    const text = tryFileText(bytes);
+    // The bundler reports such a file if it needs it.
+    if (typeof text !== 'string') continue;
     // These files are not strict JSON. A match in a comment only adds a file to watch.
-    for (const [, names = ''] of fileText(bytes).matchAll(/"extends"\s*:\s*(\[[^\]]*\]|"[^"]*")/g))
+    for (const [, names = ''] of text.matchAll(/"extends"\s*:\s*(\[[^\]]*\]|"[^"]*")/g))
       for (const [, name = ''] of names.matchAll(/"([^"]+)"/g)) files.add(extendedBy(file, name));
   }
   return found;

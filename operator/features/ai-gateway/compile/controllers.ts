@@ -16,7 +16,7 @@ import { budgetLimits, type ConsumerContent } from '#proxy/common/contract/units
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { type SourcedText, sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { aiGatewayProxySchema } from '#proxy/filters/schemas.ts';
 import { withOtherEffect } from '#operator/resources/validation/finding.ts';
 import { about } from '#operator/compile/tenancy/references.ts';
@@ -91,7 +91,10 @@ function findDuplicateKeys(
     keys.flatMap((key, at) => {
       if (typeof key !== 'string' && values[sourceId(key.valueFrom)]?.placeholder !== undefined) return [];
       const text =
-        typeof key === 'string' ? key : fileText(Buffer.from(values[sourceId(key.valueFrom)]?.base64 ?? '', 'base64'));
+        typeof key === 'string'
+          ? key
+          : tryFileText(Buffer.from(values[sourceId(key.valueFrom)]?.base64 ?? '', 'base64'));
+      if (typeof text !== 'string') return [];
       const holder = getOrInsert(holders, text.trim(), () => name);
       if (holder === name || text === '') return [];
       const message = `consumer "${holder}" has the same key, and gets its calls; give "${name}" a key of its own`;

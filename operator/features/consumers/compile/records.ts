@@ -15,7 +15,7 @@ import {
 import { placeholdersIn } from '#proxy/common/contract/units/unread.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { prefixed } from '#operator/resources/validation/finding.ts';
 import { type ConsumerSpec, expiryOf, maxKeys } from '../resources/kinds.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
@@ -90,9 +90,12 @@ function digestsOf(
   if (secret === null) return fault('cannot be read; correct it');
   const names = key === undefined ? Object.keys({ ...secret.spec.data, ...secret.spec.stringData }).toSorted() : [key];
   if (names.length > maxKeys) return fault(`has over ${maxKeys} entries; remove some, or name one in \`key\``);
-  const keys = names
-    .map((entry) => fileText(Buffer.from(valueIn(secret, entry) ?? '', 'base64')).trim())
-    .filter(Boolean);
+  const keys: string[] = [];
+  for (const entry of names) {
+    const text = tryFileText(Buffer.from(valueIn(secret, entry) ?? '', 'base64'));
+    if (typeof text !== 'string') return fault(`has a value for ${JSON.stringify(entry)} that ${text.fault}`);
+    if (text.trim() !== '') keys.push(text.trim());
+  }
   return keys.length > 0
     ? keys.map(keyDigest)
     : fault(`has no value${key === undefined ? '' : ` for ${JSON.stringify(key)}`}; add one`);

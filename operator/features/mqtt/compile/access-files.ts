@@ -9,7 +9,7 @@ import { identifiesClients } from '#proxy/common/contract/logins/packet-identity
 import { type AclFile, type LineFault, readAclFile, readPasswordFile } from '#proxy/common/contract/mosquitto-files.ts';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { listText, saveAsUtf8 } from '#proxy/common/primitives/text/file-text.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import type { MqttProxySpec } from '../resources/mqtt-proxy.ts';
 
@@ -27,20 +27,26 @@ export function accessFiles(
 ): AccessFiles | null {
   const files: AccessFiles = {};
   const placeholders: AccessFiles = {};
+  const undecoded: Record<keyof AccessFiles, LineFault[]> = { passwordFile: [], aclFile: [] };
   let isComplete = true;
   for (const field of ['passwordFile', 'aclFile'] as const) {
     const value = spec[field];
     if (value === undefined) continue;
-    const text = optionalText(read, value, origin, fileText);
+    const text = optionalText(read, value, origin, (bytes) => {
+      // A skipped line of an ACL may deny access. No rule is a zero byte, so proxies reject that ACL.
+      const list = listText(bytes, { standIn: field === 'aclFile' ? '\0' : '' });
+      undecoded[field] = list.skipped.map((line) => ({ line, text: `is not UTF-8; ${saveAsUtf8}` }));
+      return list.text;
+    });
     if (typeof text === 'string') files[field] = text;
     else if (text.placeholder !== undefined) placeholders[field] = text.placeholder;
     else found.push(diagnostic('ValueNotFound', origin, `spec.${field}.valueFrom`, text.missing));
     isComplete &&= field in files || field in placeholders;
   }
-  const skipped = describe(readPasswordFile(files.passwordFile ?? '').skipped);
+  const skipped = describe([...undecoded.passwordFile, ...readPasswordFile(files.passwordFile ?? '').skipped]);
   if (skipped !== null) found.push(diagnostic('MQTTUserSkipped', origin, 'spec.passwordFile', skipped));
   const acl = readAclFile(files.aclFile ?? '');
-  const fault = describe(acl.faults);
+  const fault = describe(undecoded.aclFile.length > 0 ? undecoded.aclFile : acl.faults);
   if (fault !== null) found.push(diagnostic('MQTTAclInvalid', origin, 'spec.aclFile', fault));
   const connect = spec.rules.findIndex(({ when }) => when.packetType === 'Connect');
   const pipeline = spec.rules[connect]?.pipeline;

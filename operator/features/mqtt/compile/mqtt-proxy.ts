@@ -5,6 +5,7 @@
 import { type BrokerService, brokerUnitName } from '#proxy/common/contract/units/broker-unit.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { pemText } from '#proxy/common/primitives/crypto/pem.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { storeAddress } from '#proxy/common/primitives/schema/redis.ts';
 import { pemField } from '#operator/compile/pem-field.ts';
@@ -173,7 +174,7 @@ function redisOf(
   for (const field of ['username', 'password', 'ca'] as const) {
     const value = fields[field];
     if (value === undefined) continue;
-    const text = optionalText(read, value, origin);
+    const text = optionalText(read, value, origin, field === 'ca' ? pemText : undefined);
     // A value from a file usually ends with a line break.
     if (typeof text === 'string') redis[field] = text.replace(/\r?\n$/, '');
     else if (text.placeholder !== undefined) redis[field] = text.placeholder;

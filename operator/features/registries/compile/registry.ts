@@ -3,6 +3,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { expiringOfConnection } from '#proxy/common/contract/units/expiring.ts';
 import { pemField } from '#operator/compile/pem-field.ts';
+import { pemText } from '#proxy/common/primitives/crypto/pem.ts';
 import { registryEndpoint, type ServiceRegistrySpec } from '../resources/service-registry.ts';
 import { type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
@@ -44,7 +45,7 @@ export const registryCell: CellKind<Output> = {
     ];
     for (const [section, field, value] of fields) {
       if (value === undefined) continue;
-      const text = optionalText(read, value, origin);
+      const text = optionalText(read, value, origin, section === 'tls' ? pemText : undefined);
       // A value from a file usually ends with a line break.
       if (typeof text === 'string') credentials[field] = text.replace(/\r?\n$/, '');
       else faults.push(diagnostic('ValueNotFound', origin, `spec.${section}.${field}.valueFrom`, text.missing));

@@ -69,6 +69,11 @@ export function hasPrivateKey(text: string): boolean {
   return withoutEncoding(isPem(text) ? text : fromBase64(text)).includes('PRIVATE KEY-----');
 }
 
+/** Keeps every byte, so that readPem() can name a binary format. The text between the blocks may be in any encoding. */
+export function pemText(bytes: Buffer): string {
+  return bytes.toString('latin1');
+}
+
 export function fromBase64(text: string): string {
   return Buffer.from(text, 'base64').toString('latin1');
 }

@@ -6,7 +6,6 @@ import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { credentialTexts } from '#proxy/toolkit/credentials/credential-text.ts';
 import type { PoolHandle, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { ProviderSpec } from '../fields.ts';
@@ -35,7 +34,7 @@ export class Provider {
     this.url = baseUrlOf(spec);
     this.formats = formatsOf(spec);
     this.headers = credentialTexts(scope, spec.headers ?? {});
-    this.key = fileText(scope.bytes(spec.apiKey ?? '')).trim();
+    this.key = scope.value(spec.apiKey ?? '').trim();
     if (/[^ -~]/.test(this.key)) throw new Error(`\`apiKey\` of provider ${spec.name} must be one line of ASCII`);
   }
 

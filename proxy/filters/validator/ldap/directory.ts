@@ -6,6 +6,7 @@
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, createSecureContext } from 'node:tls';
 import type { Client, Entry } from 'ldapts';
+import { pemText } from '#proxy/common/primitives/crypto/pem.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
@@ -215,7 +216,7 @@ export class LdapDirectory {
 
 function contextOf(spec: LdapSpec, scope: FilterScope): ReturnType<typeof createSecureContext> {
   const read = (field: SourcedText = ''): string =>
-    typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
+    pemText(typeof field === 'string' ? Buffer.from(field, 'base64') : scope.bytes(field));
   const material = readClientMaterial(read(spec.rootCertBase64), read(spec.certBase64), read(spec.keyBase64));
   if ('fault' in material) throw new Error(`\`${material.field}\` ${material.fault}`);
   trustSystemCas();

@@ -1,4 +1,6 @@
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { pemText } from '#proxy/common/primitives/crypto/pem.ts';
+import { EncodingError, listText } from '#proxy/common/primitives/text/file-text.ts';
 import type { Lookup } from '../annotations/keys.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
@@ -25,8 +27,21 @@ export function lookupFor(read: Reader, ingress: Origin): Lookup {
     const keys = Object.keys({ ...object.spec.data, ...others }).toSorted();
     return {
       entries: Object.fromEntries(
-        keys.map((key) => [key, Buffer.from(valueIn(object, key) ?? '', 'base64').toString()]),
+        keys.map((key) => [key, entryText(Buffer.from(valueIn(object, key) ?? '', 'base64'))]),
       ),
     };
   };
+}
+
+/**
+ * A line that is not UTF-8 becomes a zero byte, which is neither a user nor the value of a header, so that the annotation
+ * reports it. A binary value keeps its bytes, by which the annotation names the format of a certificate.
+ */
+function entryText(bytes: Buffer): string {
+  try {
+    return listText(bytes, { standIn: '\0' }).text;
+  } catch (error) {
+    if (error instanceof EncodingError) return pemText(bytes);
+    throw error;
+  }
 }
