@@ -7,9 +7,10 @@ import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { metaOf } from '#proxy/common/primitives/schema/shape.ts';
 import { isOtherGroup } from './api-groups.ts';
+import { compareWithKubectl, type Warning } from './kubectl-differences.ts';
 import type { FieldPath } from './validation/finding.ts';
 import { findKind, ownGroup } from '#operator/resources/index.ts';
-import { apiVersionOf, type Kinds, type ResourceKind } from '#operator/resources/kind.ts';
+import { apiVersionOf, type DocumentReader, type Kinds, type ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { DocumentFinding, DocumentReading } from './document-reading.ts';
 
@@ -18,7 +19,48 @@ const customResourceFields = new Set(['apiVersion', 'kind', 'metadata', 'spec', 
 /** The locations of the gateway's own files in `--state-dir`, which may be inside the folder of manifests. */
 const stateFile = /(?:^|\/)(?:ai-budgets|usage-\d+|shared-data|mesh-ca|hosts\/hosts-\d+|acme\/[^/]+)\.json:1$/;
 
-export function readDocument(value: unknown, location: string, kinds: Kinds): DocumentReading {
+export function readDocument(written: unknown, location: string, kinds: Kinds): DocumentReading {
+  const { value, warnings } = comparedWithKubectl(written, kinds);
+  const reading = readValue(value, location, kinds);
+  const [object] = reading.objects;
+  if (object === undefined || warnings.length === 0) return reading;
+  const { kind, namespace, name } = object;
+  const found = warnings.map((warning): DocumentFinding => ({
+    ...warning,
+    code: 'AmbiguousYaml',
+    kind,
+    namespace,
+    name,
+  }));
+  return { ...reading, findings: [...reading.findings, ...found] };
+}
+
+/** Whoever writes a document anew must write this `value`: the original's `yes` would get quotes, and stop being a boolean. */
+export function comparedWithKubectl<T>(value: T, kinds: Kinds): { value: T | Mapping; warnings: readonly Warning[] } {
+  if (!isMapping(value)) return { value, warnings: [] };
+  const kind = kindOfDocument(value, kinds);
+  return kind === undefined ? { value, warnings: [] } : compareWithKubectl(value, kind);
+}
+
+/**
+ * Returns kinds with which an object that names no namespace goes into that of `-n`, as with kubectl and Helm. If the flag
+ * lists several, that is `default` if it is among them, and otherwise the first.
+ */
+export function withUsualNamespace(kinds: Kinds, namespaces: readonly string[]): Kinds {
+  const [namespace] = namespaces;
+  if (namespace === undefined || namespaces.includes('default')) return kinds;
+  const place: DocumentReader = (document, location) => {
+    const { metadata, apiVersion } = document;
+    // Easegress's own form has its name and namespace at the top.
+    const names = metadata === undefined && apiVersion === undefined ? document : metadata;
+    if (!hasKind(document) || !isMapping(names) || (names['namespace'] ?? '') !== '') return null;
+    const placed = { ...names, namespace };
+    return readValue(names === document ? placed : { ...document, metadata: placed }, location, kinds);
+  };
+  return { ...kinds, documentReaders: [place, ...kinds.documentReaders] };
+}
+
+function readValue(value: unknown, location: string, kinds: Kinds): DocumentReading {
   // The format in which `egctl get all -o yaml` prints Easegress objects.
   if (Array.isArray(value) && value.length > 0 && value.every(hasKind)) return readAll(value, location, [], kinds);
   const ifData = /\.json:\d+$/i.test(location) ? '; keep other data in a folder that begins with a dot' : '';
@@ -92,7 +134,9 @@ export function itemsOf(kind: string, { apiVersion, items }: Mapping): readonly 
   // Go programs write an empty list as null.
   if (items === null || entryKind === '') return items ?? [];
   const shared = apiVersion === undefined ? { kind: entryKind } : { apiVersion, kind: entryKind };
-  return items.map((item: unknown) => (isMapping(item) ? { ...shared, ...item } : item));
+  return items.map((item: unknown) =>
+    isMapping(item) && !(hasKind(item) && 'apiVersion' in item) ? { ...shared, ...item } : item,
+  );
 }
 
 function foreignKind(kind: string, apiVersion: string): DocumentReading {

@@ -4,7 +4,7 @@ import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { errorsOf } from '#operator/control/admission/edit-validator.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
-import { readDocument } from '#operator/resources/documents.ts';
+import { comparedWithKubectl, readDocument } from '#operator/resources/documents.ts';
 import { aboutRefusedEdit } from '#operator/resources/validation/finding.ts';
 import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
 import { newFindings } from '#operator/resources/validation/new-findings.ts';
@@ -61,7 +61,7 @@ export function named(kit: ObjectDeps, { params: { name = '' }, query }: Pick<Ca
 }
 
 /** The only document of a request body. */
-export function documentIn(body: string): { readonly value: unknown; readonly text: string } {
+export function documentIn(body: string, kinds?: Kinds): { readonly value: unknown; readonly text: string } {
   const { documents, problems } = readYaml(body);
   const [problem] = problems;
   if (problem !== undefined) throw new Refusal(400, `line ${problem.line}: ${problem.message}`);
@@ -72,14 +72,17 @@ export function documentIn(body: string): { readonly value: unknown; readonly te
   const own = documentTexts(body).find((part) => readYaml(part).documents.length > 0) ?? '';
   const text = own.replace(/^---[ \t]*\n/, '');
   // Markers and directives cannot be embedded in another file, and JSON is stored as YAML.
-  return { value: first.value, text: /^(?:---|\.\.\.|%)|^\s*\{/m.test(text) ? writeYaml(first.value) : text };
+  const { value } = kinds === undefined ? first : comparedWithKubectl(first.value, kinds);
+  return { value, text: /^(?:---|\.\.\.|%)|^\s*\{/m.test(text) ? writeYaml(value) : text };
 }
 
 export function readSubmittedObject({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kinds): SubmittedObject {
-  const { value, text } = documentIn(body);
+  const { value, text } = documentIn(body, kinds);
   const { objects, findings } = readDocument(value, '', kinds);
   const [object] = objects;
-  const refusals = findings.filter(({ code }) => object === undefined || code !== 'NotYetActive');
+  const refusals = findings.filter(
+    ({ code }) => object === undefined || (code !== 'NotYetActive' && code !== 'AmbiguousYaml'),
+  );
   if (refusals.length > 0) throw new Refusal(400, refusals.map(({ message }) => message).join('\n'));
   if (object === undefined || objects.length > 1)
     throw new Refusal(400, 'the body is a list; send one object in each request');

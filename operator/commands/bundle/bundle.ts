@@ -7,7 +7,14 @@ import path from 'node:path';
 import { z } from 'zod';
 import { listFolder, readManifest } from '#operator/control/sources/manifest-folder.ts';
 import { createStore } from '#operator/control/store.ts';
-import { itemsOf, readDocument } from '#operator/resources/documents.ts';
+import {
+  comparedWithKubectl,
+  itemsOf,
+  kindOfDocument,
+  readDocument,
+  withUsualNamespace,
+} from '#operator/resources/documents.ts';
+import { kubectlReadingOf, plainValue } from '#operator/resources/yaml/kubectl-reading.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { kinds } from '#operator/startup/extensions.ts';
@@ -30,11 +37,12 @@ export async function bundleCommand(argv: readonly string[], terminal: Terminal)
   const [place = '-', ...more] = [...(several.get('--files') ?? []), ...words].map(existingPath);
   if (place === '-' || more.length > 0) throw new SettingsError('name one folder or file, as in: easegress bundle .');
   const store = createStore();
-  store.apply(await readPlaces([place], terminal, { portable: true }));
+  const namespaces = settings.namespace === '' ? [] : [settings.namespace];
+  store.apply(await readPlaces([place], terminal, { portable: true, namespaces }));
   const findings = placeFindings(store);
   const manifests: Mapping[] = [];
   for (const document of await documentsIn(place)) {
-    const [object] = readDocument(document, '', kinds).objects;
+    const [object] = readDocument(document, '', withUsualNamespace(kinds, namespaces)).objects;
     const manifest = object?.imported === true ? asManifest(object, document) : document;
     if (manifest['apiVersion'] === undefined && object === undefined) continue;
     const metadataFields = mappingOf(manifest['metadata']);
@@ -72,7 +80,11 @@ async function documentsIn(place: string): Promise<Mapping[]> {
 function flattened(value: unknown): Mapping[] {
   const document = mappingOf(value);
   const items: readonly unknown[] | null = Array.isArray(value) ? value : itemsOf(textOf(document['kind']), document);
-  return items === null ? [document] : items.flatMap(flattened);
+  if (items !== null) return items.flatMap(flattened);
+  // Only kubectl reads the kinds of other programs, so a Deployment's `defaultMode: 0644` must stay octal.
+  if (kindOfDocument(document, kinds) === undefined && 'apiVersion' in document)
+    return [mappingOf(plainValue(kubectlReadingOf(document)))];
+  return [comparedWithKubectl(document, kinds).value];
 }
 
 function asManifest({ kind, name, labels, spec }: RawObject, { namespace }: Mapping): Mapping {

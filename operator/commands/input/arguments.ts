@@ -44,7 +44,11 @@ export const commandFields = {
   ),
   kubeconfig: z.string().default('').describe('path of the kubeconfig; default: $KUBECONFIG or ~/.kube/config'),
   context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
-  namespace: listField.prefault('').describe('namespaces to read, comma-separated; default: all'),
+  namespace: listField
+    .prefault('')
+    .describe(
+      'namespace for objects of files that state none, and the namespaces to read from a cluster, comma-separated (-n); default: `default` for files, and all of a cluster',
+    ),
   output: oneOf('text', 'json', 'yaml').prefault('text').describe('output format: text, json or yaml'),
   release: z
     .string()

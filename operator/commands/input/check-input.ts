@@ -7,13 +7,14 @@ import { type CompiledUnit, unsendable } from '#operator/compile/result.ts';
 import { errorsOf } from '#operator/control/admission/edit-validator.ts';
 import { isOurs } from '#operator/resources/class-name.ts';
 import { causesFirst } from '#operator/resources/validation/finding.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, parseKey, type RawObject } from '#operator/resources/object.ts';
 import { locationOf } from '#operator/control/sources/field-lines.ts';
 import { statusesOf } from '#operator/startup/combine.ts';
 import { kinds, extensions } from '#operator/startup/extensions.ts';
 import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import { createStatusTable } from '#operator/control/status/status.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { asChanges, type Input } from './read-input.ts';
 import { withUndecided } from './repository/variables.ts';
@@ -34,6 +35,8 @@ export function checkInput(input: Input, now: () => number): CheckResult {
   table.update({ objects: changes, delta });
   const findings: PlacedFinding[] = [...input.places];
   const unsent = Map.groupBy(unsendableOf(compiler.units().values()), ({ object }) => keyOf(object));
+  const real = input.objects.filter((object) => input.assumed?.includes(object) !== true);
+  const byName = Map.groupBy(real, ({ kind, name }) => `${kind}/${name}`);
   for (const object of input.objects.toSorted(causesFirst)) {
     const key = keyOf(object);
     if (!input.checked.has(key)) continue;
@@ -41,10 +44,33 @@ export function checkInput(input: Input, now: () => number): CheckResult {
     const found = table.all.get(key)?.diagnostics ?? compiler.diagnostics().get(key) ?? [];
     addAll(
       findings,
-      [...found, ...(unsent.get(key) ?? [])].map((one) => ({ ...one, location: locationOf(object, one.path) })),
+      [...found, ...(unsent.get(key) ?? [])].map((one) => ({
+        ...withNamesakes(one, byName),
+        location: locationOf(object, one.path),
+      })),
     );
   }
   return { units: compiler.units(), statuses: table.all, findings };
+}
+
+/**
+ * Charts often write the namespace into only some of their objects. An object's status has no such hint, because it would
+ * tell one tenant about the objects of another.
+ */
+function withNamesakes(finding: Diagnostic, byName: ReadonlyMap<string, readonly RawObject[]>): Diagnostic {
+  const { isMissing, related } = finding.facts ?? {};
+  if (isMissing !== true || related === undefined) return finding;
+  const { kind, namespace, name } = parseKey(related);
+  const others = (byName.get(`${kind}/${name}`) ?? []).filter((other) => other.namespace !== namespace);
+  if (others.length === 0) return finding;
+  const places = someOf(
+    others.map((other) => other.namespace),
+    3,
+  ).join(', ');
+  const remedy = others.some(({ location }) => location !== '')
+    ? '; objects that state no namespace go into that of `-n`'
+    : '';
+  return { ...finding, message: `${finding.message} (one of that name exists in ${places}${remedy})` };
 }
 
 /** For manifests that other tools complete before they are applied. What depends on those tools is no error. */

@@ -27,5 +27,5 @@ export const testSettings = z
       .describe('as for `run`; with 127.0.0.1, all forwarding headers of a test are trusted'),
     ...commandFields,
   })
-  .omit({ kubernetes: true, kubeconfig: true, context: true, namespace: true, release: true })
+  .omit({ kubernetes: true, kubeconfig: true, context: true, release: true })
   .omit({ output: true, tenancy: true, fleetPorts: true });

@@ -73,6 +73,7 @@ async function runAll(files: readonly TestFile[], run: Run): Promise<void> {
   const read = await readPlaces(
     places.filter((place) => !isTestFile(place)),
     terminal,
+    { namespaces: settings.namespace },
   );
   // A folder may contain only tests.
   const events = read.filter(

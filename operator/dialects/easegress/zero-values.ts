@@ -2,8 +2,8 @@
 // from objects in Easegress's own form, but only where the field is optional and would refuse the value.
 
 import { z } from 'zod';
-import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { isMapping, type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
+import { fieldsOf } from '#operator/resources/kubectl-differences.ts';
+import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
 import { absenceOf, metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
 
 /**
@@ -25,14 +25,6 @@ export function withoutZeroValues(schema: z.ZodType, value: Mapping, isExport = 
       return meansAbsent(field, member, isExport) ? [] : [[name, cleaned(field, member, isExport)]];
     }),
   );
-}
-
-function fieldsOf(schema: z.ZodType | undefined, value: Mapping): Readonly<Record<string, z.ZodType>> {
-  const shape = schema === undefined ? null : shapeOf(schema);
-  if (shape?.type === 'choice') return fieldsOf(shape.options.get(textOf(value[shape.key])), value);
-  if (shape?.type !== 'object') return {};
-  const isFilter = shape.unknown === 'keep' && 'kind' in shape.fields;
-  return isFilter ? fieldsOf(filterSchemas.get(textOf(value['kind']))?.spec, value) : shape.fields;
 }
 
 function meansAbsent(field: z.ZodType, value: unknown, isExport: boolean): boolean {

@@ -7,8 +7,8 @@ import {
   constructFromEvents,
   CORE_SCHEMA,
   dump,
+  type Event,
   FAILSAFE_SCHEMA,
-  loadAll,
   mergeTag,
   parseEvents,
   YAMLException,
@@ -22,6 +22,7 @@ import { quoted, sizeText, someOf } from '#proxy/common/primitives/text/wording.
 import { keepLongNumbers } from '../pipeline/long-numbers.ts';
 import { withoutMembers } from './egctl-export.ts';
 import { withLooseIndentation } from './indentation.ts';
+import { readAsKubectl, rememberReading } from './kubectl-reading.ts';
 import { withoutRepeatedKeys } from './repeated-keys.ts';
 import { jsonComment, pastedInto, type YamlMistake, explainParseError } from './yaml-reasons.ts';
 
@@ -156,13 +157,13 @@ const coreSchema = CORE_SCHEMA.withTags(mergeTag);
 function parsePart(source: string): YamlPart {
   const comment = jsonComment(source);
   if (comment !== null) return { values: null, problem: { code: 'InvalidYaml', ...comment } };
-  let values: unknown[];
-  let repetition: YamlProblem | null;
+  let loaded: Loaded;
   try {
-    ({ values, repetition } = withLooseIndentation(source, load));
+    loaded = withLooseIndentation(source, load);
   } catch (error) {
     return { values: null, problem: { code: 'InvalidYaml', ...whatIsWrong(error, source) } };
   }
+  const { values, repetition } = loaded;
   const found = values.filter((value) => value !== null);
   const problem = source.includes('*') ? expansionProblem(found) : null;
   if (problem !== null) return { values: null, problem };
@@ -170,6 +171,7 @@ function parsePart(source: string): YamlPart {
   if (wrong !== null) return { values: null, problem: { code: 'InvalidYaml', ...wrong } };
   const doubt: YamlProblem | null = doubtful === null ? repetition : { code: 'PastedCharacter', ...doubtful };
   const exact = listOf(keepLongNumbers(values, source, () => loadAsText(source)));
+  rememberReading(exact, readAsKubectl(loaded.events, loaded.source) ?? undefined);
   return { values: exact, offset: contentOffset(source), problem, doubt };
 }
 
@@ -183,18 +185,27 @@ function loadAsText(source: string): unknown {
   }
 }
 
-function load(source: string, schema = coreSchema): { values: unknown[]; repetition: YamlProblem | null } {
-  const [parsing, constructing] = [{ maxDepth: 100 }, { schema, maxAliases: 10_000 }];
+interface Loaded {
+  readonly values: unknown[];
+  readonly repetition: YamlProblem | null;
+  /** `events` refer to this text, which may have more indentation than the document. */
+  readonly source: string;
+  readonly events: Event[];
+}
+
+function load(source: string, schema = coreSchema): Loaded {
+  const constructing = { source, schema, maxAliases: 10_000 };
+  const all = parseEvents(source, { maxDepth: 100 });
   try {
-    return { values: loadAll(source, { ...parsing, ...constructing }), repetition: null };
+    return { values: constructFromEvents(all, constructing), repetition: null, source, events: all };
   } catch (error) {
     if (!(error instanceof YAMLException) || error.reason !== 'duplicated mapping key') throw error;
-    const { events, repeated } = withoutRepeatedKeys(parseEvents(source, parsing), source);
+    const { events, repeated } = withoutRepeatedKeys(all, source);
     const names = someOf([...new Set(repeated.map(({ name }) => quoted(name)))], 5).join(', ');
     const message = `the labels or annotations repeat ${names}, and the last value counts, as with kubectl; remove the others`;
     const line = newlines(source.slice(0, repeated[0]?.offset)) + 1;
-    const values = constructFromEvents(events, { source, ...constructing });
-    return { values, repetition: { code: 'RepeatedKey', line, message } };
+    const values = constructFromEvents(events, constructing);
+    return { values, repetition: { code: 'RepeatedKey', line, message }, source, events };
   }
 }
 

@@ -2,6 +2,7 @@
 
 import path from 'node:path';
 import type { CompilerOptions } from '#operator/compile/options.ts';
+import { withUsualNamespace } from '#operator/resources/documents.ts';
 import { kindsOf, compileHooksOf } from '#operator/startup/combine.ts';
 import { kinds, extensions } from '#operator/startup/extensions.ts';
 import type { OperatorSettings } from './settings.ts';
@@ -16,8 +17,9 @@ export function compilerOptionsOf(settings: OperatorSettings, list = extensions)
     customFiltersFrom,
     defaultCertificate: secret,
   } = settings;
+  const known = list === extensions ? kinds : kindsOf(list);
   const core = {
-    kinds: list === extensions ? kinds : kindsOf(list),
+    kinds: kubernetes ? known : withUsualNamespace(known, settings.namespace),
     hooks: compileHooksOf(list),
     operatorNamespace: settings.podNamespace,
     clusterDomain: settings.clusterDomain,

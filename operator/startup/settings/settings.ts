@@ -46,7 +46,9 @@ const coreFields = {
   context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
   namespace: listField
     .prefault('')
-    .describe('namespaces to serve, comma-separated; default: all, and IngressClasses are read too'),
+    .describe(
+      'namespaces to serve, comma-separated; default: all, and IngressClasses are read too. With a folder: the namespace for objects that state none',
+    ),
   clusterDomain: z
     .string()
     .toLowerCase()

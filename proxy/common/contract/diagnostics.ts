@@ -42,6 +42,13 @@ type CatalogueEntry = ErrorEntry | (Explanation & { readonly severity: Exclude<S
 
 export const diagnosticCodes = {
   // ── reading ──
+  AmbiguousYaml: {
+    severity: 'warning',
+    title: 'kubectl reads the file differently',
+    cause:
+      'kubectl and Helm read `yes`, `no`, `on`, `off`, `y` and `n` as booleans, `010` as 8 and `1_000` as a number, and let a merge key `<<` overwrite the keys above it. They refuse labels and annotations that are not texts. So the cluster would refuse the object, or store other values than were checked.',
+    remedy: 'Put texts in quotes, write numbers without leading zeros, and make `<<` the first key of its mapping.',
+  },
   InvalidYaml: {
     severity: 'error',
     isTransient: false,

@@ -17,4 +17,4 @@ spec:
 ---
 kind: Pipeline
 metadata: {name: both}
-spec: {filters: [{name: a, kind: Mock, rules: 7}, {name: b, kind: Nope}], flow: [{filter: a, jumpIf: {no: END}}, {filter: c}]}
+spec: {filters: [{name: a, kind: Mock, rules: 7}, {name: b, kind: Nope}], flow: [{filter: a, jumpIf: {'no': END}}, {filter: c}]}

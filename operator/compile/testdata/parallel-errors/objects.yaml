@@ -7,7 +7,7 @@ spec:
     - parallel:
         branches:
           - [{filter: a, namespace: x, jumpIf: {mocked: last}}]
-          - [{filter: aa, namespace: y}, {filter: b, namespace: x, jumpIf: {no: END}}]
+          - [{filter: aa, namespace: 'y'}, {filter: b, namespace: x, jumpIf: {'no': END}}]
           - [{filter: a, jumpIf: {mocked: a}}]
           - [{filter: b, jumpIf: {mocked: nowhere}}]
       namespace: z
