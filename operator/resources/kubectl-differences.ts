@@ -99,7 +99,8 @@ function warnOfMarks(ours: unknown, theirs: unknown, place: Place): void {
     if (read === undefined || (read instanceof Difference && read.text === null)) warnOfAll(member, read, inner);
     else {
       const text = typeof member === 'string' ? member : JSON.stringify(member);
-      const remedy = inner.isSecret || typeof member === 'object' ? 'put it in quotes' : `write \`"${text.slice(0, 80)}"\``;
+      const remedy =
+        inner.isSecret || typeof member === 'object' ? 'put it in quotes' : `write \`"${text.slice(0, 80)}"\``;
       warn(inner, `is not a text for kubectl, which therefore refuses the object; ${remedy}`);
     }
   }

@@ -23,7 +23,10 @@ spec: { hostNetwork: no, volumes: [{ name: keys, secret: { defaultMode: 0644 } }
   await writeFile(join(folder.path, 'all.yaml'), text);
   const { out } = await runCommand(bundleCommand, [folder.path, '-n', 'apps']);
   expect(loadAll(out)).toMatchObject([
-    { metadata: { namespace: 'apps' }, spec: { data: { beta: 'on' }, filters: [{ pools: [{ setUpstreamHost: true }] }] } },
+    {
+      metadata: { namespace: 'apps' },
+      spec: { data: { beta: 'on' }, filters: [{ pools: [{ setUpstreamHost: true }] }] },
+    },
     { spec: { hostNetwork: false, volumes: [{ secret: { defaultMode: 0o644 } }] } },
   ]);
 });

@@ -88,13 +88,14 @@ const differingScalar = defineScalarTag<unknown>('!kubectl', {
 
 /**
  * Go's parser drops all underscores from a number, and takes `010` as octal. Unlike YAML 1.1, it has no base 60, and takes
- * `0o10`, `0X10` and `1e3`. An integer beyond 64 bits is a float if its digits allow that, and otherwise a text.
+ * `0o10`, `0X10`, `0b-1` and `1e3`. An integer beyond 64 bits is a float if its digits allow that, and otherwise a text.
  */
 function scalarOfKubectl(text: string): unknown {
   const flag = boolYaml11Tag.resolve(text, false, '');
   if (flag !== NOT_RESOLVED) return flag;
   const digits = text.replaceAll(text.startsWith('.') ? /(?<=\d)_(?=\d)/g : /_/g, '');
-  const integer = intCoreTag.resolve(digits.toLowerCase().replace(/^([-+]?)0(?=\d)/, '$10o'), true, '');
+  const signFirst = digits.replace(/^0b([-+])/, '$10b').toLowerCase();
+  const integer = intCoreTag.resolve(signFirst.replace(/^([-+]?)0(?=\d)/, '$10o'), true, '');
   if (integer !== NOT_RESOLVED && integer < 2 ** 64 && integer >= -(2 ** 63)) return integer;
   const float = floatCoreTag.resolve(/\d/.test(digits) ? digits : text, false, '');
   return float === NOT_RESOLVED ? text : float;

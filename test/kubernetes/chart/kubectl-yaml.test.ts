@@ -24,16 +24,25 @@ const scalar = fc.oneof({ weight: 5, arbitrary: plain }, { weight: 1, arbitrary:
 /** The lines of a mapping. `merges` are the values that its `<<` may have. */
 function mapping(...merges: string[]) {
   // Our parser reports a number as a repeated key if it follows a merge that has it too.
-  const entry = fc.tuple(fc.constantFrom('a', 'b', 'c', 'on', 'n', ...(merges.length > 0 ? ['<<', '<<'] : ['010', '200'])), scalar, fc.nat());
+  const entry = fc.tuple(
+    fc.constantFrom('a', 'b', 'c', 'on', 'n', ...(merges.length > 0 ? ['<<', '<<'] : ['010', '200'])),
+    scalar,
+    fc.nat(),
+  );
   return fc
     .uniqueArray(entry, { selector: ([key]) => key, minLength: 1, maxLength: 4 })
-    .map((entries) => entries.map(([key, value, n]) => `      ${key}: ${key === '<<' ? merges[n % merges.length] : value}\n`).join(''));
+    .map((entries) =>
+      entries.map(([key, value, n]) => `      ${key}: ${key === '<<' ? merges[n % merges.length] : value}\n`).join(''),
+    );
 }
 
 const withMerges = fc
   .tuple(mapping(), mapping('*one'), mapping('*one', '*two', '[*one, *two]', '[*two, *one]'))
   .map(([one, two, three]) => `    one: &one\n${one}    two: &two\n${two}    three:\n${three}`);
-const bodies = [...(await fc.sample(scalar, 3000)).map((text) => `    a: ${text}\n`), ...(await fc.sample(withMerges, 1000))];
+const bodies = [
+  ...(await fc.sample(scalar, { numRuns: 3000 })).map((text) => `    a: ${text}\n`),
+  ...(await fc.sample(withMerges, { numRuns: 1000 })),
+];
 
 const documents = bodies.map(
   (data, index) => `apiVersion: easegress.megaease.com/v1alpha1
@@ -46,7 +55,12 @@ ${data}`,
 
 function kubectl(input: string, output: string): string {
   const flags = ['label', '--local', '-f', '-', 'checked=true', '-o', output];
-  return execFileSync(join(helmProgram(), '../kubectl'), flags, { input, encoding: 'utf8', stdio: 'pipe', maxBuffer: 2 ** 26 });
+  return execFileSync(join(helmProgram(), '../kubectl'), flags, {
+    input,
+    encoding: 'utf8',
+    stdio: 'pipe',
+    maxBuffer: 2 ** 26,
+  });
 }
 
 const dataOf = (document: unknown): unknown => memberOf(memberOf(document, 'spec'), 'data');
