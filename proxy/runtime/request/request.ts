@@ -19,6 +19,7 @@ import type { Exchange, ExchangeHandler, RequestHead } from '#proxy/protocols/ex
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { maxReroutes } from '#proxy/pipeline/internal-redirect.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { removeUserHeaders } from '#proxy/pipeline/user-headers.ts';
 import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -39,7 +40,7 @@ import { RequestRun } from './request-run.ts';
 import { builtPipelines, currentPlan, type Plan } from './request-stages.ts';
 import { forwardedRequest, prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, httpsUrl, maxForwards } from './request-rules.ts';
-import { maxReroutes, type Rerouting } from './rerouting.ts';
+import type { Rerouting } from './rerouting.ts';
 import { hasOtherClientPolicy, misdirected } from './misdirected.ts';
 
 type Match = RouteMatch<PipelineInstance>;
@@ -306,7 +307,9 @@ function redirectToHttps(run: RequestRun, match: Match, plan: Plan): void {
   const usesForwardedHost =
     match.owner?.content.usesForwardedHost === true && listener.port.trustedPeers.has(peer.address);
   const authority = (usesForwardedHost && forwardedHost(head.headers)) || head.authority;
-  const headers = HeaderList.of(['Location', httpsUrl(authority, head.target, redirect.port)]);
+  // The path of an internal redirect is not meant for the client.
+  const target = run.route.rerouting?.isRedirected === true ? run.target : head.target;
+  const headers = HeaderList.of(['Location', httpsUrl(authority, target, redirect.port)]);
   run.respondEarly(emptyResponse(redirect.status, headers), plan);
 }
 

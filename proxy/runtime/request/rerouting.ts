@@ -30,8 +30,6 @@ interface RoutedRun {
   leaveRoute(): void;
 }
 
-export { maxReroutes } from '#proxy/pipeline/internal-redirect.ts';
-
 /** These headers go with the body, which a filter of the former route may have decompressed, replaced or dropped. */
 const bodyHeaders = ['Content-Encoding', 'Content-Length'];
 
@@ -54,6 +52,10 @@ export class Rerouting {
   /** The request as the former route has left it. The client's body can only be read once, so this body replaces it. */
   get formerRequest(): PipelineRequest | null {
     return this.former?.request ?? null;
+  }
+
+  get isRedirected(): boolean {
+    return this.redirects > 0;
   }
 
   /** Call it before the filters of a listener run. */
@@ -155,7 +157,7 @@ export class Rerouting {
     ctx.loggedTarget = former.loggedTarget;
     ctx.sentTarget = isSameRule ? former.sentTarget : request.target;
     request.deadline = this.former.request.deadline;
-    if (this.redirects > 0) {
+    if (this.isRedirected) {
       ctx.set(internalRedirectsSlot, this.redirects);
       variablesOf(ctx, request).set('easegress_redirected', '1');
     }

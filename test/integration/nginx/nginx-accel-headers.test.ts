@@ -87,6 +87,11 @@ describe('X-Accel-Redirect', () => {
     expect((await gateway.ask('shop', '/', redirect('/office/a'))).status).toBe(403);
   });
 
+  it('does not show the new path in a redirect to HTTPS', async () => {
+    const { headers } = await gateway.ask('shop', '/download', redirect('/secure/a?s=1'));
+    expect(headers.get('location')?.join()).toMatch(/^https:.*\/download$/);
+  });
+
   it('counts once for a rate limit', async () => {
     expect((await gateway.ask('limited', '/', redirect('/f'))).body).toBe('f');
   });
