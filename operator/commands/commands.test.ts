@@ -83,14 +83,6 @@ describe('easegress validate', () => {
     expect(JSON.parse(out)).toMatchObject({ objects: 1, errors: 0, warnings: 1, findings: [{ code: 'UnknownField' }] });
   });
 
-  it('exits with 1 for a misspelt restricting field, which stays a warning and does not fail compile', async () => {
-    const server = 'kind: HTTPServer\nname: a\nport: 80\nrules: [{ hots: a.test }]\n';
-    const { code, out } = await run('validate', ['-f', '-'], server);
-    expect(code).toBe(1);
-    expect(out).toMatch(/^warning: .* did you mean `host`\? \[MisspeltRestriction]\nnote: validation fails/);
-    expect((await run('compile', ['-f', '-'], server)).code).toBe(0);
-  });
-
   it("reports which objects in Easegress's format behave differently and which need no change", async () => {
     const pipeline = 'kind: Pipeline\nname: a\nfilters: [{ name: m, kind: Mock, rules: [] }]\n';
     const filter = 'kind: HTTPServer\nname: b\nport: 80\nipFilter: { allowIPs: [10.0.0.0/8] }\n';

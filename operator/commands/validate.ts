@@ -60,13 +60,11 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
     ...easegressNotes(easegress),
     ...asNotes([...skipNotes(skipped), ...assumedNotes(assumed), ...unchecked, ...clusterOnly, ...lateFailures]),
   ];
-  const isMisspelt = findings.some(({ code }) => code === 'MisspeltRestriction');
-  if (isMisspelt) notes.push('note: validation fails, because a field that restricts is misspelt');
   const isUnclear = findings.some(({ code }) => code === 'ForeignProtectionUnclear');
   if (isUnclear) notes.push('note: validation fails, because a route may lose a protection of another controller');
   const text = (): string => lines([...findingLines(findings), ...notes, counts]);
   terminal.out(printed(asked.settings.output, value, text));
-  return hasErrors(findings) || isMisspelt || isUnclear ? 1 : 0;
+  return hasErrors(findings) || isUnclear ? 1 : 0;
 }
 
 interface NotOurs {

@@ -16,10 +16,9 @@ function object(kind: string, name: string, spec: Spec): RawObject {
   return { kind, namespace: 'default', name, ...metadata, spec };
 }
 
-/** Code and path of each finding. None may be an error, because the objects must be served. */
+/** Code and path of each finding. */
 function warnings(...objects: RawObject[]): string[] {
   const found = [...compile(objects).diagnostics.values()].flat();
-  expect(found.filter(({ severity }) => severity === 'error')).toEqual([]);
   // These flows leave out the builders of their calls, which pipelines/misplaced-filters.test.ts covers.
   return found
     .filter(({ code }) => code !== 'FilterMisplaced')
@@ -47,6 +46,8 @@ const catalogue: Record<string, Spec> = {
   header: { kind: 'RequestAdaptor', header: { set: { A: 'a' } } },
   move: { kind: 'RequestAdaptor', path: { addPrefix: '/login' } },
   limit: limiter([{ url: { prefix: '/login' } }]),
+  owner: { kind: 'RequestAdaptor', template: 'header: { set: { Key: "{{ .resp.JSONBody.owner }}" } }' },
+  queue: { kind: 'Kafka', backend: ['a.test:9092'], topic: { default: 't' }, sync: false },
   ban: { kind: 'ConnectControl', bannedClients: ['a'] },
   kafka: { kind: 'KafkaMQTT', backend: ['a.test:9092'], topic: { default: 't' } },
 };
@@ -62,24 +63,24 @@ const jump = (filter: string, jumpIf: Spec): Spec => ({ filter, jumpIf });
 const server = (rules: Spec[], more: Spec = {}): RawObject => object('HTTPServer', 'web', { port: 80, rules, ...more });
 
 describe('the flow of a pipeline', () => {
-  const never = ['FilterNeverRuns filters[0]'];
+  const lost = ['AuthenticationWithoutEffect filters[0]'];
   const late = ['FilterRefusesTooLate filters[0]'];
   it.each<[string, string, (string | Spec)[], string[]]>([
-    ['a filter that it does not name', 'key proxy', ['proxy'], never],
-    ['a Filter object that it does not name', 'shared proxy', ['proxy'], never],
-    ['a filter after END', 'key proxy', ['proxy', 'END', 'key'], never],
+    ['a filter that it does not name', 'key proxy', ['proxy'], lost],
+    ['a Filter object that it does not name', 'shared proxy', ['proxy'], lost],
+    ['a filter after END', 'key proxy', ['proxy', 'END', 'key'], lost],
     [
       'a filter that every request jumps over',
       'key header proxy',
       [jump('header', { '': 'proxy' }), 'key', 'proxy'],
-      never,
+      lost,
     ],
-    ['a filter after a Mock for all requests', 'key mock', ['mock', 'key'], never],
+    ['a filter after a Mock for all requests', 'key mock', ['mock', 'key'], lost],
     [
       'a branch that ends before a filter',
       'key proxy',
       [parallel([{ filter: 'END' }, inside('key', 'a')]), 'proxy'],
-      never,
+      lost,
     ],
     ['a filter after a Mock for some requests', 'key health proxy', ['health', 'key', 'proxy'], []],
     [
@@ -88,10 +89,21 @@ describe('the flow of a pipeline', () => {
       [jump('key', { invalid: 'build' }), 'proxy', 'END', 'build'],
       [],
     ],
-    ['a guard after the server', 'key proxy', ['proxy', 'key'], late],
-    ['a guard after the server, without `flow`', 'proxy shared', [], ['FilterRefusesTooLate filters[1]']],
-    ['a guard beside the server', 'key proxy', [parallel([inside('key', 'a')], [inside('proxy', 'b')])], late],
-    ['a guard after an aggregation', 'key proxy build', [parallel([inside('proxy', 'a')]), 'build', 'key'], late],
+    ['a guard after the server', 'key proxy', ['proxy', 'key'], lost],
+    ['a guard after the server, without `flow`', 'proxy shared', [], ['AuthenticationWithoutEffect filters[1]']],
+    ['a guard beside the server', 'key proxy', [parallel([inside('key', 'a')], [inside('proxy', 'b')])], lost],
+    ['a guard after an aggregation', 'key proxy build', [parallel([inside('proxy', 'a')]), 'build', 'key'], lost],
+    ['a guard between the server and a copy', 'key proxy queue', ['proxy', 'key', 'queue'], lost],
+    ['a guard of what a template takes from the response', 'key proxy owner', ['proxy', 'owner', 'key'], late],
+    ['a rate limit after the server', 'limit proxy', ['proxy', 'limit'], late],
+    ['a rate limit that it does not name', 'limit proxy', ['proxy'], ['FilterNeverRuns filters[0]']],
+    [
+      'a maintenance page',
+      'key mock proxy',
+      ['mock', 'key', 'proxy'],
+      [0, 2].map((at) => `FilterNeverRuns filters[${at}]`),
+    ],
+    ['a guard between two servers', 'key proxy backup', [jump('proxy', { timeout: 'END' }), 'key', 'backup'], []],
     ['a guard of packets after Kafka', 'ban kafka', ['kafka', 'ban'], late],
     ['a guard of packets after a lookup', 'ban proxy', ['proxy', 'ban'], []],
     ['a guard after a lookup', 'key proxy', [inside('proxy', 'auth'), 'key'], []],
@@ -110,14 +122,14 @@ describe('the flow of a pipeline', () => {
   it('is checked on both sides of a GlobalFilter', () => {
     const spec = { beforePipeline: flowOf('key limit', ['limit']), afterPipeline: flowOf('key') };
     expect(warnings(object('GlobalFilter', 'a', spec))).toEqual([
-      'FilterNeverRuns beforePipeline.filters[0]',
-      'FilterRefusesTooLate afterPipeline.filters[0]',
+      'AuthenticationWithoutEffect beforePipeline.filters[0]',
+      'AuthenticationWithoutEffect afterPipeline.filters[0]',
     ]);
   });
 
   it("is checked in Easegress's own form", () => {
     const text = JSON.stringify({ kind: 'Pipeline', name: 'a', ...flowOf('key mock', ['mock']) });
-    expect(warnings(...objectsFromYaml(text))).toEqual(never);
+    expect(warnings(...objectsFromYaml(text))).toEqual(lost);
   });
 });
 
@@ -347,12 +359,14 @@ describe('a misspelt field', () => {
   const filter = (spec: Spec): RawObject => object('Filter', 'a', spec);
 
   it.each<[string, RawObject]>([
-    ['MisspeltRestriction jwt.audience', filter({ kind: 'Validator', jwt: { ...jwt, audience: ['a'] } })],
-    ['MisspeltRestriction oauth2.jwt.isuer', filter({ kind: 'Validator', oauth2: { jwt: { ...jwt, isuer: 'a' } } })],
-    ['MisspeltRestriction audiences', filter({ kind: 'Validator', jwt, audiences: ['a'] })],
-    ['MisspeltRestriction allowOrigins', filter({ kind: 'CORSAdaptor', allowOrigins: ['https://a.test'] })],
-    ['MisspeltRestriction rules[0].paths[0].pathPrefx', path({ pathPrefx: '/a' })],
-    ['MisspeltRestriction rules[0].paths[0].method', path({ method: ['GET'] })],
+    ['UnknownProtectingField jwt.audience', filter({ kind: 'Validator', jwt: { ...jwt, audience: ['a'] } })],
+    ['UnknownProtectingField oauth2.jwt.isuer', filter({ kind: 'Validator', oauth2: { jwt: { ...jwt, isuer: 'a' } } })],
+    ['UnknownProtectingField audiences', filter({ kind: 'Validator', jwt, audiences: ['a'] })],
+    ['UnknownProtectingField allowOrigins', filter({ kind: 'CORSAdaptor', allowOrigins: ['https://a.test'] })],
+    ['UnknownProtectingField rules[0].paths[0].pathPrefx', path({ pathPrefx: '/a' })],
+    ['UnknownProtectingField rules[0].paths[0].method', path({ method: ['GET'] })],
+    ['UnknownProtectingField rules[0].paths[0].ipFilter.allow', path({ ipFilter: { allow: ['10.0.0.0/8'] } })],
+    ['UnknownField jwt.keyRefreshInterval', filter({ kind: 'Validator', jwt: { ...jwt, keyRefreshInterval: '1m' } })],
     ['UnknownField jwt.cookeName', filter({ kind: 'Validator', jwt: { ...jwt, cookeName: 'a' } })],
     ['UnknownField rules[0].paths[0].rewriteTraget', path({ rewriteTraget: '/a' })],
   ])('is reported as %s', (expected, misspelt) => {

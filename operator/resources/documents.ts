@@ -195,7 +195,7 @@ function strayFields(kind: ResourceKind, value: Mapping): { findings: DocumentFi
     if (customResourceFields.has(field)) return [];
     const near = nearest(field, [...customResourceFields, ...Object.keys(kind.schema.shape)]);
     const schema = near === null ? undefined : kind.schema.shape[near];
-    const protects = schema !== undefined && metaOf(schema).protects;
+    const protects = schema !== undefined && (metaOf(schema).protects || metaOf(schema).restricts === true);
     refused ||= protects;
     const hint =
       schema !== undefined
@@ -205,8 +205,7 @@ function strayFields(kind: ResourceKind, value: Mapping): { findings: DocumentFi
           : near === null
             ? 'remove it'
             : `did you mean \`${near}\`?`;
-    const restricts = schema !== undefined && metaOf(schema).restricts === true;
-    const code = protects ? 'UnknownProtectingField' : restricts ? 'MisspeltRestriction' : 'UnknownField';
+    const code = protects ? 'UnknownProtectingField' : 'UnknownField';
     return [
       {
         code,

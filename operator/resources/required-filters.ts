@@ -1,8 +1,6 @@
 // The lists in which a class or a Gateway requires GlobalFilters, such as `login, nginx=firewall`.
 
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
-import type { RawObject } from './object.ts';
-import type { Finding } from './validation/finding.ts';
 
 /** On a Gateway. A class has a flag instead, because Ingresses may be served without an IngressClass object. */
 export const requiredFiltersAnnotation = 'easegress.megaease.com/required-filters';
@@ -39,15 +37,4 @@ export function namesRequiredBy(scope: string, requirements: readonly Requiremen
 /** True for the annotation itself and for its likely misspellings. */
 export function resemblesRequiredFilters(annotation: string): boolean {
   return annotation.startsWith('easegress') && nearest(annotation.split('/')[1] ?? '', ['required-filters']) !== null;
-}
-
-/** Warns of annotations that look like a requirement, but are none. */
-export function misplacedRequirements({ kind, annotations }: RawObject): Finding[] {
-  return Object.keys(annotations)
-    .filter((name) => resemblesRequiredFilters(name) && (kind !== 'Gateway' || name !== requiredFiltersAnnotation))
-    .map((name) => ({
-      code: 'RequirementMisplaced',
-      path: ['metadata', 'annotations', name],
-      message: `has no effect, so nothing is required; set \`${requiredFiltersAnnotation}\` on a Gateway, or for Ingresses \`requiredFilters\` in the values of the chart (\`--required-filters\`)`,
-    }));
 }

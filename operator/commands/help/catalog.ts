@@ -108,8 +108,8 @@ ${atTerminal}`,
   },
   validate: {
     usage: ['validate [PATH …] [flags]'],
-    about: `Lists all problems with the objects and their location. Exit code 1 if there are errors, or if a field that restricts
-is misspelt. ${reads}`,
+    about: `Lists all problems with the objects and their location. Exit code 1 if there are errors, or if a route may lose a
+protection of another controller. ${reads}`,
     examples: ['validate manifests', 'validate -k overlays/prod', 'validate new.yaml --kubernetes'],
     flags: [places, kustomized, ...of(commandFields)],
     inherited,

@@ -1,12 +1,22 @@
-// Warns about filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has
-// received it, or that read a namespace that no node uses. Also collects the warnings about misplaced filters and
-// changing cache keys. The pipeline is served anyway.
+// Finds filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has received
+// it, or that read a namespace that no node uses. If such a filter authenticates, that is an error. Also collects the
+// warnings about misplaced filters and changing cache keys.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
+import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { changingKeys } from './changing-keys.ts';
-import { facts, type KnownFilter, namesIn, type Visit, walkFlow, type WrittenPipeline } from './flow-walk.ts';
+import { placementOf } from './filter-order.ts';
+import {
+  facts,
+  type Filters,
+  type KnownFilter,
+  namesIn,
+  type Visit,
+  walkFlow,
+  type WrittenPipeline,
+} from './flow-walk.ts';
 import type { Place } from '../engine/inputs.ts';
 import { misplacedFilters } from './misplaced-filters.ts';
 
@@ -22,20 +32,63 @@ export function flowWarnings({ flow, names, filters, stage }: WrittenPipeline, {
       const message = namesIn(flow).includes(name)
         ? `filter ${name} never runs, because every request ends or jumps before it; move it up, or lead a \`jumpIf\` to it`
         : `filter ${name} never runs, because \`flow\` does not name it; add \`{filter: ${name}}\` to \`flow\``;
-      return [diagnostic('FilterNeverRuns', object, at, message)];
+      const isLost = authenticates(filters.get(name)) && !isOutOfService(all, filters);
+      return [
+        isLost ? lostAuthentication({ object, path: at }, message) : diagnostic('FilterNeverRuns', object, at, message),
+      ];
     }
     // An `afterPipeline` also sees the namespaces of the routes' pipelines.
     const unknown = stage === 'after' ? [] : unknownNamespaces(filters.get(name), namespaces, { object, path: at });
-    if (!visits.every(isLateGuard)) return [...unknown, ...idleCaches(visits, all, { object, path: at })];
+    const isLost = visits.every((visit) => isLateAuthentication(visit, all));
+    if (!isLost && !visits.every(isLateGuard)) return [...unknown, ...idleCaches(visits, all, { object, path: at })];
     const remedy = stage === 'after' ? 'move it to `beforePipeline`' : 'run it before the filter that calls the server';
     const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
-    return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
+    const place = { object, path: at };
+    return [
+      ...unknown,
+      isLost ? lostAuthentication(place, message) : diagnostic('FilterRefusesTooLate', object, at, message),
+    ];
   });
   return [
     ...ofFilters,
     ...misplacedFilters({ flow, names, filters, stage }, { object, path }),
     ...changingKeys(flow, names, filters, { object, path }),
   ];
+}
+
+function lostAuthentication({ object, path }: Place, message: string): Diagnostic {
+  return diagnostic(
+    'AuthenticationWithoutEffect',
+    object,
+    path,
+    `${message}, or remove the filter to leave the route open`,
+  );
+}
+
+function authenticates(filter: KnownFilter | undefined): boolean {
+  return filter?.schema.role === 'guard' && filter.schema.identifies === true;
+}
+
+/** Whether a fixed response, such as a maintenance page, keeps all requests from the servers of the pipeline. */
+function isOutOfService(all: readonly Visit[], filters: Filters): boolean {
+  const isCall = (filter: KnownFilter | undefined): boolean => filter?.schema.role === 'forwarder';
+  const last = all.at(-1)?.filter;
+  const isFixed = last?.schema.answers !== undefined && last.schema.neverPasses?.(last.spec) === true;
+  return isFixed && !all.some(({ filter }) => isCall(filter)) && [...filters.values()].some(isCall);
+}
+
+/**
+ * Unlike for other guards, only a call counts as something that is left to protect, and not a copy or a user's code. A
+ * check that follows a template for request headers may be meant to judge the response.
+ */
+function isLateAuthentication(visit: Visit, all: readonly Visit[]): boolean {
+  if (!authenticates(visit.filter) || !isLateGuard({ ...visit, serverFollows: false })) return false;
+  const index = all.indexOf(visit);
+  const isCall = ({ filter }: Visit): boolean =>
+    filter === undefined || (filter.schema.role === 'forwarder' && placementOf(filter).sendsCopy !== true);
+  const passesResponseOn = ({ filter, facts: known }: Visit): boolean =>
+    (known & facts.served) !== 0 && filter?.schema.printsRequestHeaders === true && isOn(filter.spec['template']);
+  return !(visit.serverFollows && all.slice(index + 1).some(isCall)) && !all.slice(0, index).some(passesResponseOn);
 }
 
 function unknownNamespaces(

@@ -85,16 +85,3 @@ it('lets ACME challenges pass', () => {
   const route = edgeRoute('solver', { matches: [{ path: { type: 'Exact', value: path } }] });
   expect(outcome('login', solver, requiring('login'), route)).toBe('open');
 });
-
-it.each([
-  requiring('login', 'easegress.megaease.com/required-filter'),
-  requiring('login', 'easegress.ingress.kubernetes.io/required-filters'),
-  {
-    apiVersion: 'networking.k8s.io/v1',
-    kind: 'IngressClass',
-    metadata: requiring('login').metadata,
-    spec: { controller: ingressOfFiles.controller },
-  },
-])('warns of an annotation on a $kind that requires nothing', (object) => {
-  expect(outcome('', object)).toBe('RequirementMisplaced');
-});

@@ -42,7 +42,7 @@ describe('an edit in a folder', () => {
       'with a restriction at the wrong level',
       server(),
       object('{kind: HTTPServer, name: web, port: 80, rules: [{pathPrefix: /public, paths: [{backend: a}]}]}'),
-      'MisspeltRestriction spec.rules[0].pathPrefix',
+      'UnknownProtectingField spec.rules[0].pathPrefix',
     ],
     ['with a field misspelt', server(), server(', keepAliv: false'), 'UnknownField spec.keepAliv'],
     ['with an unknown filter', filters('Mock'), filters('Mokc'), 'UnknownFilterKind spec.filters[0].kind'],

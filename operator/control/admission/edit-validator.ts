@@ -9,7 +9,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { classNameOf, hasClass, isOurs } from '#operator/resources/class-name.ts';
 import { aboutRefusedEdit } from '#operator/resources/validation/finding.ts';
-import { isMisspeltOrMisplaced } from '#operator/resources/validation/inspect.ts';
+import { isMisspelt } from '#operator/resources/validation/inspect.ts';
 import { newFindings } from '#operator/resources/validation/new-findings.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
@@ -60,7 +60,7 @@ export function errorsOf(
 const validatedTogether: ReadonlySet<string> = new Set(['Pipeline', 'GlobalFilter']);
 
 function isSlip(one: Diagnostic): boolean {
-  return isError(one) || isMisspeltOrMisplaced(one);
+  return isError(one) || isMisspelt(one);
 }
 
 function isError({ severity }: Diagnostic): boolean {

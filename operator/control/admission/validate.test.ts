@@ -424,7 +424,7 @@ describe('an ineffective protection', () => {
 
   it('is denied as a new misspelt field, but does not block updates of an object that has it', () => {
     const object = server({ rules: [{ hots: 'a.test' }] });
-    expect(ask({ object }).errors.map(({ reason }) => reason)).toEqual(['MisspeltRestriction']);
+    expect(ask({ object }).errors.map(({ reason }) => reason)).toEqual(['UnknownProtectingField']);
     const updated = server({ rules: [{ hots: 'a.test' }], keepAlive: false });
     expect(ask({ object: updated, oldObject: object })).toEqual({
       errors: [],

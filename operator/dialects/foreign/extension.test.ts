@@ -123,7 +123,16 @@ it.each<[string, Fields[], string]>([
     [route({ ...misplaced, 'easegress.ingress.kubernetes.io/ignore-foreign': 'true' })],
     closed,
   ],
-  ['a misspelling of `filters`', [route({ 'easegress.megaease.com/filters': 'Pipeline/login' })], unclear],
+  ['a misspelling of `filters`', [route({ 'easegress.megaease.com/filters': 'Pipeline/login' })], closed],
+  ['the address list of a TCPRoute', [route({ 'easegress.megaease.com/allow-ips': '10.0.0.0/8' })], closed],
+  [
+    'an annotation of ingress-nginx in our prefix',
+    [route({ 'easegress.ingress.kubernetes.io/auth-url': 'a' })],
+    closed,
+  ],
+  ['a misspelt requirement on its Gateway', [gateway({ 'easegress.megaease.com/required-filter': 'a' })], closed],
+  ['a requirement on its GatewayClass', [gatewayClass({ 'easegress.megaease.com/required-filters': 'a' })], closed],
+  ['a harmless annotation in our prefix', [route({ 'easegress.ingress.kubernetes.io/proxy-timeout': '1s' })], ''],
   [
     "kgateway's address list",
     [document('gateway.kgateway.dev/v1alpha1 TrafficPolicy', 'p', { ...onRoute, acl: { defaultAction: 'deny' } })],
@@ -131,7 +140,8 @@ it.each<[string, Fields[], string]>([
   ],
   ["Istio's policy for the namespace", [istio({})], unclear],
   ["Istio's policy for other Pods", [istio({ selector: { matchLabels: { app: 'db' } } })], ''],
-  ['a plug-in', [route(plugins)], unclear],
+  ['a plug-in', [route(plugins)], closed],
+  ['a plug-in and our login', [route(plugins, ownLogin)], closed],
   ["Envoy Gateway's CSRF check", [security({ ...onRoute, oidc: null, csrf: {} })], unclear],
   ["Kuadrant's login", [document('extensions.kuadrant.io/v1alpha1 OIDCPolicy', 'p', onRoute)], closed],
   ['a plug-in on its Service', [service('a', plugins)], unclear],
@@ -346,6 +356,26 @@ describe('an internal and a public Gateway', () => {
     expect(compiled(pair('easegress')).outcome()).toBe('GatewaysShareAddress');
     expect(compiled([gateway({}, 'second')]).outcome()).toBe('');
   });
+
+  const internal = { 'service.beta.kubernetes.io/aws-load-balancer-scheme': 'internal' };
+  it.each<[string, Fields, Fields, boolean]>([
+    ['easegress', internal, {}, true],
+    ['easegress', {}, internal, true],
+    ['easegress', { 'service.beta.kubernetes.io/azure-load-balancer-internal': 'true' }, {}, true],
+    ['easegress', { 'networking.gke.io/load-balancer-type': 'Internal' }, {}, true],
+    ['easegress-separate', {}, internal, true],
+    ['easegress-separate', internal, internal, false],
+    ['easegress', { 'service.beta.kubernetes.io/aws-load-balancer-scheme': 'internet-facing' }, {}, false],
+    ['easegress', { 'service.beta.kubernetes.io/azure-load-balancer-internal': 'false' }, {}, false],
+    ['easegress', { 'load-balancer.hetzner.cloud/use-private-ip': 'true', team: 'internal' }, {}, false],
+  ])(
+    'of class %s with %j for the Service and %j of its own is refused: %s',
+    async (gatewayClassName, ofService, annotations, isRefused) => {
+      const spec = { gatewayClassName, listeners, infrastructure: { annotations: ofService } };
+      const { out } = await validated(document('Gateway', 'edge', spec, { annotations }));
+      expect(/^error: .* asks for an internal load balancer/m.test(out)).toBe(isRefused);
+    },
+  );
 
   it('are advised to stay apart, and the advised class is known', async () => {
     const { out } = await validated(...pair('envoy'), route());

@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import { ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
-import { resemblesFilters } from '#operator/dialects/ingress/resources/filters-annotation.ts';
+import { misplacedRestriction } from '#operator/dialects/ingress/resources/misspelt-annotations.ts';
 import { bearsOnProtection } from '#operator/dialects/ingress/resources/foreign-annotations.ts';
 import type { Extension } from '#operator/extension.ts';
 import { readerOf } from '#operator/kubernetes/access.ts';
@@ -15,7 +15,6 @@ import {
   readUnlisted,
   unlistedKind,
 } from './resources/policies.ts';
-import { resemblesRequiredFilters } from '#operator/resources/required-filters.ts';
 
 const fields = {
   foreignProtections: oneOf('close', 'warn')
@@ -58,10 +57,9 @@ export const foreign: Extension = {
       'UDPRoute',
       'TLSRoute',
     ],
-    isUsed: (_, name) =>
+    isUsed: (kind, name, value) =>
       name.startsWith(`${ingressPrefix}ignore`) ||
-      resemblesFilters(name) ||
-      resemblesRequiredFilters(name) ||
+      misplacedRestriction(kind, name, value) !== null ||
       bearsOnProtection(name),
   },
   flags: { run: fields },

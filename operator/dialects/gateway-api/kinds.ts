@@ -12,7 +12,12 @@ import { backendTlsPolicyKind } from './resources/backend-tls-policy.ts';
 import { gatewayClassKind } from './resources/gateway-class.ts';
 import { gatewayKind, type GatewayListener, matchOrderAnnotation } from './resources/gateway.ts';
 import { listenerSetKind } from './resources/listener-set.ts';
-import { isGatewayService, placementAnnotations, selectsAddress } from './resources/placement.ts';
+import {
+  asksForPrivateAddress,
+  isGatewayService,
+  placementAnnotations,
+  selectsAddress,
+} from './resources/placement.ts';
 import { readBackendTlsPolicy, readListenerSet, readGateway, readGatewayClass } from './resources/read-gateway.ts';
 import { readGrpcRoute, readHttpRoute } from './resources/read-route.ts';
 import { gatewayReferences } from './resources/references.ts';
@@ -52,11 +57,12 @@ function autoCertified(
     usedAnnotations: (all) =>
       Object.fromEntries(
         Object.entries(all).filter(
-          ([key]) =>
+          ([key, value]) =>
             key === autoCertAnnotation ||
             key === matchOrderAnnotation ||
             resemblesRequiredFilters(key) ||
-            selectsAddress(key),
+            selectsAddress(key) ||
+            asksForPrivateAddress(key, value),
         ),
       ),
     read({ spec, annotations }) {

@@ -36,7 +36,7 @@ describe('HTTPServer says what is wrong:', () => {
     [
       'a word of a longer name',
       rule({ prefix: '/' }),
-      `MisspeltRestriction ${here}.prefix`,
+      `UnknownProtectingField ${here}.prefix`,
       'did you mean `pathPrefix`?',
     ],
     ['rules that are no list', { port: 1, rules: { a: 1 } }, 'InvalidField spec.rules', 'is a mapping', 'a list'],
@@ -170,11 +170,11 @@ describe('HTTPServer says what is wrong:', () => {
       'restricts access',
     ],
     ['a field that does not exist', { port: 1, colour: 'red' }, 'UnknownField spec.colour', '`colour`', 'remove it'],
-    ['a slip', rule({ pathprefix: '/a' }), `MisspeltRestriction ${here}.pathprefix`, 'did you mean `pathPrefix`?'],
+    ['a slip', rule({ pathprefix: '/a' }), `UnknownProtectingField ${here}.pathprefix`, 'did you mean `pathPrefix`?'],
     [
       'a field one level too high',
       inRule({ pathPrefix: '/' }),
-      'MisspeltRestriction spec.rules[0].pathPrefix',
+      'UnknownProtectingField spec.rules[0].pathPrefix',
       '`rules[].paths[]`',
     ],
     ['a slip in a protecting field', { port: 1, ipFliter: {} }, 'UnknownProtectingField spec.ipFliter', '`ipFilter`'],

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { findingsOf, rawObject } from '#test/support/harness/object-findings.ts';
 import { parseObject } from '#test/support/extensions.ts';
-import { isMisspeltOrMisplaced } from './inspect.ts';
+import { isMisspelt } from './inspect.ts';
 import { newFindings } from './new-findings.ts';
 
 const servers = [{ url: 'http://a' }];
@@ -13,19 +13,19 @@ const filter = (kind: string, fields: object) => rawObject('Filter', { kind, ...
 
 // The codes, and whether a warning refuses an edit, must not change, or stored objects could become invalid.
 it.each([
-  ['`methods`? It takes a list', path({ method: 'POST' }), 'MisspeltRestriction', true],
+  ['`methods`? It takes a list', path({ method: 'POST' }), 'UnknownProtectingField', false],
   ['`retryPolicy`? It takes the name of a `Retry` policy', pool({ retry: {} }), 'UnknownField', false],
   ['`serverURL`?', server({ tracing: { zipkin: { url: 'http://a' } } }), 'UnknownField', false],
   ['`mockCode`? It is already set', filter('Fallback', { mockCode: 200, statusCode: 503 }), 'UnknownField', false],
-  ['`path` belongs in `rules[].paths[]`', rule({ path: '/a' }), 'MisspeltRestriction', true],
+  ['`path` belongs in `rules[].paths[]`', rule({ path: '/a' }), 'UnknownProtectingField', false],
   ['`ipFilter` belongs in `rules[].paths[]`', pool({ ipFilter: {} }), 'UnknownProtectingField', false],
-  ['`blockIPs`?', path({ ipFilter: { denyIPs: [] } }), 'UnknownField', false],
+  ['`blockIPs`?', path({ ipFilter: { denyIPs: [] } }), 'UnknownProtectingField', false],
   ['do its job with a supported field', path({ auth: {} }), 'UnknownField', false],
   ['possible fields are', filter('RemoteFilter', { url: 'https://a', verify: true }), 'UnknownField', true],
 ])('advises %s', (hint, object, code, refusesEdit) => {
   const found = parseObject(object).diagnostics;
   expect(found).toMatchObject([{ code, message: expect.stringContaining(hint) }]);
-  expect(found.some(isMisspeltOrMisplaced)).toBe(refusesEdit);
+  expect(found.some(isMisspelt)).toBe(refusesEdit);
 });
 
 const login = { clientId: 'a', clientSecret: 'b', discovery: 'https://id.example', redirectURI: '/in' };

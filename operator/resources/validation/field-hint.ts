@@ -1,5 +1,5 @@
-// Writes the hint for an unknown field. A hint only affects the message: unknown-field.ts decides on the code and on whether
-// an edit is refused, so a better hint never changes what is accepted.
+// Writes the hint for an unknown field. unknown-field.ts decides on the code and on whether an edit is refused. Of this
+// file it only uses the synonyms, so a new synonym of a field that restricts access can close stored objects.
 
 import type { z } from 'zod';
 import { type Mapping, ownValue } from '#proxy/common/primitives/mapping.ts';
@@ -53,8 +53,8 @@ const synonyms = [
   'prefix pathPrefix',
   'stripPrefix trimPrefix stripPath',
   'rewriteTarget rewrite',
-  'allowIPs whitelist allowlist',
-  'blockIPs blacklist denylist denyIPs',
+  'allowIPs whitelist allowlist allow allowed sourceRange',
+  'blockIPs blacklist denylist denyIPs deny block',
   'limitForPeriod requests requestRate limit',
   'limitRefreshPeriod per timePeriod period window',
   'keepHost preserveHost',
@@ -113,7 +113,7 @@ export function renameTo(meant: string, { name, fields, written }: UnknownField)
   return `${question} It takes ${reference === undefined ? expectedForm(field) : `the name ${reference}`}`;
 }
 
-function synonymsOf(name: string): string[] {
+export function synonymsOf(name: string): string[] {
   const folded = fold(name);
   return synonyms.filter((_, line) => foldedSynonyms[line]?.includes(folded)).flat();
 }

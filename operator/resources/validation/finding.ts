@@ -41,10 +41,8 @@ function bounded(object: ObjectKey, findings: readonly Finding[]): Diagnostic[] 
     .slice(0, maxFindings)
     .map((finding) => diagnostic(finding.code, origin, formatPath(finding.path), finding));
   const rest = findings.slice(maxFindings);
-  // Prefer an error from the remaining findings, because it decides whether the object is served. Otherwise prefer a
-  // finding that fails `validate`.
-  const worst =
-    rest.find((finding) => isError(finding)) ?? rest.find(({ code }) => code === 'MisspeltRestriction') ?? rest[0];
+  // Prefer an error from the remaining findings, because it decides whether the object is served.
+  const worst = rest.find((finding) => isError(finding)) ?? rest[0];
   if (worst !== undefined) {
     const last = prefixed('', worst, ` (and ${rest.length - 1} more)`);
     shown.push(diagnostic(worst.code, origin, formatPath(worst.path), last));

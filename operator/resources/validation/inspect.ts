@@ -200,19 +200,16 @@ function unknownField(walk: Walk, unknown: Omit<UnknownField, 'root' | 'pattern'
 
 /** Whether the finding is about an unknown field that is ignored when the object is served. */
 export function isIgnoredField(code: string): boolean {
-  return code === 'UnknownField' || code === 'MisspeltRestriction';
+  return code === 'UnknownField';
 }
 
 export function isUnknownField(code: string): boolean {
   return isIgnoredField(code) || code === 'UnknownProtectingField';
 }
 
-/**
- * Whether an ignored field was meant to have an effect. That can be harmful: with `pathPrefx`, or with `pathPrefix` at the
- * wrong level, a path has no condition and matches everything.
- */
-export function isMisspeltOrMisplaced({ code, facts }: Pick<Finding, 'code' | 'facts'>): boolean {
-  return code === 'MisspeltRestriction' || (code === 'UnknownField' && facts?.suggestion !== undefined);
+/** Whether an ignored field was meant to have an effect, because it resembles a known one. */
+export function isMisspelt({ code, facts }: Pick<Finding, 'code' | 'facts'>): boolean {
+  return isIgnoredField(code) && facts?.suggestion !== undefined;
 }
 
 /** Whether the finding is about a field that restricts access and is null. */

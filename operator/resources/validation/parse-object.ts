@@ -8,7 +8,6 @@ import type { ResourceKind, ReadOptions } from '../kind.ts';
 import type { RawObject } from '../object.ts';
 import { readFields } from './read-fields.ts';
 import type { TypedObject } from '../typed-object.ts';
-import { misplacedRequirements } from '../required-filters.ts';
 
 export interface ParseResult {
   /**
@@ -28,7 +27,7 @@ export function parseObject(raw: RawObject, options: ReadOptions): ParseResult {
   const { value, findings } = kind.read?.(raw, options) ?? readPlain(kind, raw.spec);
   return {
     value: value === null ? null : ({ ...raw, spec: value } as unknown as TypedObject),
-    diagnostics: toDiagnostics(raw, [...findings, ...misplacedRequirements(raw)]),
+    diagnostics: toDiagnostics(raw, findings),
   };
 }
 

@@ -122,8 +122,8 @@ export const diagnosticCodes = {
     isTransient: false,
     title: 'Unknown field that may restrict access',
     cause:
-      'There is no such field, but its name resembles one that restricts access. Ignoring it could allow more access than intended, so the object, rule or path is refused.',
-    remedy: 'Correct the spelling.',
+      'There is no such field, but its name resembles one that restricts access or narrows a match, such as `audiences` or `pathPrefix`. Ignoring it could allow more access than intended, so the object, rule or path is refused.',
+    remedy: 'Use the field, or the place, that the message suggests. To do without the restriction, remove the field.',
   },
   InvalidField: {
     severity: 'error',
@@ -386,15 +386,16 @@ export const diagnosticCodes = {
     severity: 'warning',
     title: 'Unknown annotation',
     cause:
-      'The annotation begins with `easegress.ingress.kubernetes.io/`, but no such annotation exists. It has no effect.',
+      'No such annotation exists, but its name resembles a known one, or begins with `easegress.ingress.kubernetes.io/`. It has no effect.',
     remedy: 'Use the annotation that the message suggests, or delete this one.',
   },
   InvalidAnnotation: {
     severity: 'error',
     isTransient: false,
     title: 'Invalid annotation',
-    cause: 'The value of the annotation cannot be read.',
-    remedy: 'Use a value that the message describes. Until then the paths answer 503.',
+    cause:
+      'The value of the annotation cannot be read, or an annotation that restricts access is misspelt or has the wrong prefix.',
+    remedy: 'Use the value or name that the message describes. Until then the paths answer 503.',
   },
   InternalError: {
     severity: 'error',

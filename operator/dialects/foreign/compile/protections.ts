@@ -9,8 +9,9 @@ import type { CompileHooks } from '#operator/compile/options.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { foreignProtections, type RequestChain } from '#operator/dialects/ingress/compile/hooks.ts';
 import { ignoredAnnotations, ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
-import { filtersAnnotation, resemblesFilters } from '#operator/dialects/ingress/resources/filters-annotation.ts';
+import { misplacedRestriction } from '#operator/dialects/ingress/resources/misspelt-annotations.ts';
 import {
+  alwaysCloses,
   isProtection,
   mayProtect,
   type Purpose,
@@ -32,6 +33,10 @@ interface Protection extends Pick<ForeignPolicySpec, 'id' | 'purposes'> {
   readonly isAnnotation?: true;
   /** The protection is an annotation of another Ingress in the same group. */
   readonly isShared?: true;
+  /** The annotation closes a route that has it, whatever its purpose is. */
+  readonly closesOwner?: boolean;
+  /** Set if the annotation was meant for this gateway: what to write instead. */
+  readonly instead?: string | undefined;
 }
 
 type TargetedProtection = Protection & PolicyTarget;
@@ -67,21 +72,22 @@ export const foreignCompile: CompileHooks = {
   provides: [provide(foreignProtections, findingsOf)],
 };
 
-/** Whether an annotation may protect, but has no effect: that of another controller, or our `filters` outside an Ingress. */
-function isLostProtection(kind: string, name: string, annotations: TypedObject['annotations']): boolean {
-  if (resemblesFilters(name)) return kind !== 'Ingress' && annotations[name]?.trim() !== '';
-  return kind !== 'IngressClass' && kind !== 'GatewayClass' && mayProtect(kind, name, annotations);
-}
-
 function protectionsOf({ kind, name, annotations, spec }: TypedObject): TargetedProtection[] {
   if ('purposes' in spec) {
     const { id, purposes, targets } = spec;
     return purposes.length === 0 ? [] : targets.map((target) => ({ id, purposes, ...target }));
   }
+  const isClass = kind === 'IngressClass' || kind === 'GatewayClass';
   return Object.keys(annotations)
-    .filter((id) => isLostProtection(kind, id, annotations))
     .toSorted()
-    .map((id) => ({ id, purposes: [purposeOf(id)], kind, name, section: '', isAnnotation: true }));
+    .flatMap((id): TargetedProtection[] => {
+      // An Ingress reports its own misspelt annotations while it is read.
+      const instead =
+        kind === 'Ingress' ? undefined : (misplacedRestriction(kind, id, annotations[id] ?? '') ?? undefined);
+      if (instead === undefined && (isClass || !mayProtect(kind, id, annotations))) return [];
+      const closesOwner = alwaysCloses(id, annotations);
+      return [{ id, purposes: [purposeOf(id)], kind, name, section: '', isAnnotation: true, closesOwner, instead }];
+    });
 }
 
 function findingsOf(read: Reader, chain: RequestChain): Diagnostic[] {
@@ -97,7 +103,7 @@ function groupFindings(read: Reader, chain: RequestChain): Diagnostic[] {
   if (host === undefined || skipsForeign === true) return [];
   const { annotations = {} } = read.get(objects, keyOf(route))?.object ?? {};
   return groupProtections(read, { namespace: route.namespace, annotations, host })
-    .filter(({ id }) => !isProtection(id, annotations) && !ignores(read, keyOf(route), id))
+    .filter(({ id }) => !isProtection(id, annotations) && !ignores(read, keyOf(route), { id }))
     .map(({ id, owner }) => {
       // A tenant must neither close another tenant's routes nor learn the names of another tenant's objects.
       const isOtherTenant = owner.namespace !== route.namespace && isStrict(read);
@@ -116,8 +122,8 @@ function targetFindings(read: Reader, chain: RequestChain): Diagnostic[] {
       .flatMap((group) => Array.from(read.get(protections, group)?.entries() ?? [], ([, one]) => one))
       .filter((one) => one.section === '' || one.section === section || one.kind === 'Service')
       .filter(({ selector }) => selector === undefined || read.get(selectedCell, JSON.stringify([key, selector])))
-      .filter((one) => chain.skipsForeign !== true || isMisplacedFilters(one))
-      .filter(({ id }) => !ignores(read, key, id) && !ignores(read, keyOf(chain.route), id))
+      .filter((one) => chain.skipsForeign !== true || one.instead !== undefined)
+      .filter((one) => !ignores(read, key, one) && !ignores(read, keyOf(chain.route), one))
       .map((one) => findingOf(read, chain, key, one)),
   );
 }
@@ -139,32 +145,27 @@ const selectedCell: CellKind<boolean> = {
   },
 };
 
-function isMisplacedFilters({ id, isAnnotation }: Protection): boolean {
-  return isAnnotation === true && resemblesFilters(id);
-}
-
-function ignores(read: Reader, key: string, id: string): boolean {
+function ignores(read: Reader, key: string, { id, instead }: Pick<Protection, 'id' | 'instead'>): boolean {
   const { annotations = {} } = read.get(objects, key)?.object ?? {};
-  if (annotations[`${ingressPrefix}ignore-foreign`] === 'true' && !resemblesFilters(id)) return true;
+  if (annotations[`${ingressPrefix}ignore-foreign`] === 'true' && instead === undefined) return true;
   return [...ignoredAnnotations(annotations)].some((name) => name.toLowerCase() === id.toLowerCase());
 }
 
 const logins: ReadonlySet<Purpose> = new Set(['login', 'oidc', 'external']);
 
 function findingOf(read: Reader, chain: RequestChain, target: string, protection: Protection): Diagnostic {
-  const { id, purposes, isAnnotation, isShared } = protection;
+  const { id, purposes, isAnnotation, isShared, closesOwner, instead } = protection;
   const isOwn = target === keyOf(chain.route);
-  const code = codeOf(read, chain, purposes);
+  const code = codeOf(read, chain, purposes, isOwn && closesOwner === true);
   const what = `${id}${isOwn ? '' : ` of ${target.replace(/\/+/, ' ')}`}`;
   const does = purposes.every((one) => one === 'unknown') ? 'may restrict' : 'restricts';
   const effect =
     code === 'ForeignProtection' ? 'so the requests that it covers are refused' : 'and requests are served without it';
   const remedy = `do its job with ${purposes.map((one) => replacements[one]).join(' and ')}, then set the annotation \`${ingressPrefix}ignore: ${id}\``;
   const path = isOwn && isAnnotation ? formatPath(['metadata', 'annotations', id]) : '';
-  if (isMisplacedFilters(protection)) {
-    const message = `${what} attaches no filters; set \`${filtersAnnotation}\` on an Ingress, or use an \`ExtensionRef\` filter or a GlobalFilter with \`targetRefs\``;
-    // An annotation that only resembles `filters` may mean something else, so it does not close the route.
-    return diagnostic(id === filtersAnnotation ? 'ForeignProtection' : code, chain.route, path, message);
+  if (instead !== undefined) {
+    const message = `${what} has no effect, but is meant to restrict access; ${instead}, or remove it to leave the route open`;
+    return diagnostic('ForeignProtection', chain.route, path, message);
   }
   return diagnostic(
     code,
@@ -176,12 +177,14 @@ function findingOf(read: Reader, chain: RequestChain, target: string, protection
 
 /**
  * Chooses the code of the finding; only `ForeignProtection` closes the route. The route stays open if the purpose of
- * the protection is unknown, or if the protection is a login and the route already has a login of ours.
+ * the protection is unknown, or if the protection is a login and the route already has a login of ours. `isNamed`: the
+ * route itself names the protection, so a plug-in with an unknown purpose closes it too.
  */
-function codeOf(read: Reader, chain: RequestChain, purposes: readonly Purpose[]): Diagnostic['code'] {
+function codeOf(read: Reader, chain: RequestChain, purposes: readonly Purpose[], isNamed: boolean): Diagnostic['code'] {
   if (read.get(onlyWarns, '')) return 'ForeignAnnotation';
   const hasLogin = chain.hasLogin || chain.attached().some((key) => read.get(authenticatesCell, key));
-  const isMissing = (purpose: Purpose): boolean => purpose !== 'unknown' && !(hasLogin && logins.has(purpose));
+  const isMissing = (purpose: Purpose): boolean =>
+    purpose === 'unknown' ? isNamed : !(hasLogin && logins.has(purpose));
   return chain.staysOpen !== true && purposes.some(isMissing) ? 'ForeignProtection' : 'ForeignProtectionUnclear';
 }
 

@@ -43,3 +43,11 @@ export function selectsAddress(key: string): boolean {
     key,
   );
 }
+
+/** Whether a cloud's annotation keeps a load balancer from the internet, as `aws-load-balancer-scheme: internal` does. */
+export function asksForPrivateAddress(key: string, value: string): boolean {
+  if (!/load-?balancer/i.test(key)) return false;
+  if (/^(?:internal|intranet|private)$/i.test(value.trim())) return true;
+  if (key.endsWith('source-ranges')) return value.trim() !== '' && !value.includes('0.0.0.0/0');
+  return /internal|-private$|disable-public-network$/i.test(key) && !/^(?:|false)$/i.test(value.trim());
+}

@@ -24,7 +24,7 @@ export interface RequestChain {
   readonly hasLogin: boolean;
   /** The route cannot be closed, because another object serves its requests. */
   readonly staysOpen?: boolean;
-  /** Ignore the protections of other controllers. Our annotation `filters` on the wrong object is still reported. */
+  /** Ignore the protections of other controllers. Our own annotations on the wrong object are still reported. */
   readonly skipsForeign?: boolean;
 }
 

@@ -1,5 +1,6 @@
 // Annotations of this controller, with the names that Easegress uses. An invalid value makes the Ingress answer 503, like an
-// invalid field. Unknown names, and invalid settings of the access log, cause a warning.
+// invalid field. So does an unknown name that was meant to restrict access. Other unknown names, and invalid settings of the
+// access log, cause a warning.
 
 import type { AccessLogContent } from '#proxy/common/contract/units/access-log.ts';
 import { balancingPolicies } from '#proxy/filters/schemas.ts';
@@ -8,13 +9,14 @@ import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import { firstOf, literalUrl, plainName, withoutQuery } from '#proxy/common/primitives/schema/syntax.ts';
 import { autoCertAnnotation } from '#operator/resources/auto-cert.ts';
-import { nginxPrefix, protectingKeyOf } from '../nginx/annotations/catalogue.ts';
+import { catalogue, nginxPrefix } from '../nginx/annotations/catalogue.ts';
 import type { Translation } from '../nginx/annotations/translate.ts';
 import { accessLogAnnotations } from '#operator/resources/http-server/access-log.ts';
 import { type Finding, isError, closing } from '#operator/resources/validation/finding.ts';
 import { canaryAnnotation, foreignAnnotations, isForeign, purposeOf, replacements } from './foreign-annotations.ts';
 import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
 import { resemblesFilters } from './filters-annotation.ts';
+import { isOff, misplacedRestriction, restrictionOfNginx, splitAnnotation } from './misspelt-annotations.ts';
 import { syntaxComplaint } from '#operator/resources/validation/field-warnings.ts';
 
 export const ingressPrefix = 'easegress.ingress.kubernetes.io/';
@@ -53,14 +55,15 @@ export function isIssued(annotations: Readonly<Record<string, string>>): boolean
 export function readableAnnotations(annotations: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(annotations).filter(
-      ([name]) =>
+      ([name, value]) =>
         name === legacyClassAnnotation ||
         name === allowHttp ||
         name === autoCertAnnotation ||
         name.startsWith(ingressPrefix) ||
         resemblesFilters(name) ||
         isForeign(name) ||
-        protectingKeyOf(name) !== null ||
+        misplacedRestriction('Ingress', name, value) !== null ||
+        meantAnnotation(name) !== null ||
         issuers.has(name),
     ),
   );
@@ -106,11 +109,11 @@ export function readIngressAnnotations(
   let closed = false;
   const findings: Finding[] = [];
   for (const name of Object.keys(annotations).toSorted()) {
-    if (!name.startsWith(ingressPrefix) || resemblesFilters(name)) continue;
-    const short = name.slice(ingressPrefix.length);
+    if (resemblesFilters(name)) continue;
+    const short = name.startsWith(ingressPrefix) ? name.slice(ingressPrefix.length) : '';
     const verdict = Object.hasOwn(readers, short)
       ? (readers[short]?.(annotations[name] ?? '') ?? inert)
-      : unknown(short, annotations[name] ?? '');
+      : unknown(name, annotations, nginx);
     if ('settings' in verdict) settings = merged(settings, verdict.settings);
     const complaint = 'settings' in verdict ? verdict.but : verdict;
     if (complaint === undefined) continue;
@@ -229,19 +232,56 @@ function later(why: string): Verdict {
   return { code: 'NotYetActive', why };
 }
 
-function unknown(short: string, value: string): Verdict {
-  const near = nearest(short, Object.keys(readers));
-  // A name that resembles an access restriction must not be ignored.
-  const code = near === 'websocket-origin-patterns' && value !== '' ? 'InvalidAnnotation' : 'UnknownAnnotation';
-  const hint = near === null ? 'remove it' : `did you mean \`${ingressPrefix}${near}\`?`;
-  return { code, why: `does not exist and has no effect; ${hint}` };
+/** Judges a name that is not one of ours. */
+function unknown(name: string, annotations: Readonly<Record<string, string>>, nginx: Translation | null): Verdict {
+  const ignored = ignoredAnnotations(annotations);
+  if (name.startsWith(nginxPrefix) || ignored.has(name.includes('/') ? name : nginxPrefix + name)) return inert;
+  const isOwn = name.startsWith(ingressPrefix);
+  const meant = meantAnnotation(name);
+  const remedy = lostRestriction(name, annotations, nginx);
+  if (remedy !== null) {
+    const why = `has no effect, but is meant to restrict access; ${remedy}, or remove it to leave the paths open`;
+    return { code: 'InvalidAnnotation', why };
+  }
+  if (meant === null && !isOwn) return inert;
+  const hint = meant === null ? 'remove it' : `did you mean \`${meant}\`?`;
+  return { code: 'UnknownAnnotation', why: `does not exist and has no effect; ${hint}` };
+}
+
+/** What to write instead of an annotation that was meant to restrict access. Null if no restriction is lost. */
+function lostRestriction(
+  name: string,
+  annotations: Readonly<Record<string, string>>,
+  nginx: Translation | null,
+): string | null {
+  const value = annotations[name] ?? '';
+  const { key } = splitAnnotation(name);
+  // An Ingress may repeat an annotation for a second controller.
+  if (annotations[nginxPrefix + key] !== undefined || isOff(name, value)) return null;
+  if (meantAnnotation(name) === `${ingressPrefix}websocket-origin-patterns`) return 'let the Service check `Origin`';
+  const isNginxClass = nginx?.isNginxClass === true;
+  const skipsForeign = !isNginxClass && annotations[`${ingressPrefix}ignore-foreign`] === 'true';
+  if (skipsForeign && !name.startsWith('easegress')) return null;
+  // This class disregards the annotations of other controllers. But ingress-nginx may have run with such a prefix.
+  if (isNginxClass && isForeign(name) && restrictionOfNginx(key, false) !== null) return `use \`${nginxPrefix}${key}\``;
+  return misplacedRestriction('Ingress', name, value);
+}
+
+/** The known annotation that `name` nearly is, or null. */
+function meantAnnotation(name: string): string | null {
+  const { key, isMeantForUs } = splitAnnotation(name);
+  if (!isMeantForUs || name === autoCertAnnotation) return null;
+  const [own, ofNginx] = [nearest(key, ownAnnotationKeys), nearest(key, catalogue.keys.keys())];
+  const prefersOwn = ofNginx === null || (own !== null && nearest(name.split('.')[0] ?? '', ['easegress']) !== null);
+  if (prefersOwn) return own === null ? null : ingressPrefix + own;
+  return nginxPrefix + ofNginx;
 }
 
 /** Maximum number of names in a message. */
 const maxNamesShown = 8;
 
 function foreignFinding(annotations: Readonly<Record<string, string>>, nginx: Translation | null): Finding | null {
-  if (nginx?.isNginxClass === true) return otherPrefixFinding(annotations);
+  if (nginx?.isNginxClass === true) return null;
   const ignored = ignoredAnnotations(annotations);
   const others = Object.entries(annotations).filter(([name]) => !name.startsWith(nginxPrefix) && !ignored.has(name));
   const { controllers, names, protecting } = foreignAnnotations(Object.fromEntries(others), annotations);
@@ -259,19 +299,6 @@ function foreignFinding(annotations: Readonly<Record<string, string>>, nginx: Tr
   const remove = `remove ${names.length === 1 ? 'it' : 'them'}, or set \`${ingressPrefix}${ignore}\``;
   const remedies = [remove, ...counterpartsOf(names, annotations, ingressPrefix)].join('; ');
   const message = `${list(names)} of ${of} ${haveNoEffect(names)} here; ${remedies}`;
-  return { code: 'ForeignAnnotation', path: at(first), message };
-}
-
-/** Annotations of other controllers had no effect under ingress-nginx either, unless it was started with their prefix. */
-function otherPrefixFinding(annotations: Readonly<Record<string, string>>): Finding | null {
-  const ignored = ignoredAnnotations(annotations);
-  const names = Object.keys(annotations).filter((name) => {
-    const key = protectingKeyOf(name);
-    return key !== null && annotations[nginxPrefix + key] === undefined && !ignored.has(name);
-  });
-  const [first] = names.toSorted();
-  if (first === undefined) return null;
-  const message = `${list(names.toSorted())} ${haveNoEffect(names)} here, so access is not restricted; if ingress-nginx runs with \`--annotations-prefix\`, repeat its annotations with the prefix \`${nginxPrefix}\``;
   return { code: 'ForeignAnnotation', path: at(first), message };
 }
 

@@ -51,6 +51,10 @@ export function isProtection(name: string, annotations: Annotations): boolean {
   return strengthOf(name, annotations) !== null;
 }
 
+export function alwaysCloses(name: string, annotations: Annotations): boolean {
+  return strengthOf(name, annotations) === 'alwaysCloses';
+}
+
 export interface ForeignAnnotations {
   readonly controllers: readonly string[];
   /**

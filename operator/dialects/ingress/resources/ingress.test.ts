@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findingsOf, itFinds } from '#test/support/harness/object-findings.ts';
+import { readIngress } from './read-ingress.ts';
 
 const service = { service: { name: 'a', port: { number: 80 } } };
 const ingress = (path: string, pathType: string): Record<string, unknown> => ({
@@ -46,4 +47,17 @@ describe('Ingress says what is wrong:', () => {
       expect(findingsOf('HTTPServer', { port: 1, rules })).toEqual([]);
     },
   );
+});
+
+it('closes only the paths that a misspelt condition would widen', () => {
+  const paths = [{ path: '/', pathType: 'Prefix', backend: service }];
+  const rules = [
+    { hots: 'admin.test', http: { paths } },
+    { host: 'a.test', http: { paths: [{ ...paths[0], path: undefined, pth: '/public' }, ...paths] } },
+    { host: 'b.test', newer: 1, http: { paths } },
+  ];
+  const kinds = readIngress({ rules }, {}).value?.rules.flatMap((rule) =>
+    rule.paths.map(({ backend }) => backend.kind),
+  );
+  expect(kinds).toEqual(['unreadable', 'unreadable', 'service', 'service']);
 });

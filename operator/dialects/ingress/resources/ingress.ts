@@ -34,13 +34,14 @@ export const ingressSchema = z.object({
     .default([]),
   rules: z
     .array(
-      z.object({
+      // Strict, like the paths, because a file may misspell a condition. The rule would then match too much.
+      z.strictObject({
         host: z.string().max(253).default('').meta({ restricts: true }),
         http: z
           .object({
             paths: z
               .array(
-                z.object({
+                z.strictObject({
                   path: z.string().max(4096).default('').meta({ restricts: true }),
                   pathType: z.enum(['Exact', 'Prefix', 'ImplementationSpecific']),
                   backend: backendSchema,

@@ -202,7 +202,7 @@ function readPath(
   }
   // No request can match a path without a leading slash, so it is ignored.
   if (!path.startsWith('/')) return [];
-  const readable = fault === null && isPathType(pathType);
+  const readable = fault === null && isPathType(pathType) && !hasLostCondition(findings, at);
   const challenge = pathType !== 'Prefix' && path.startsWith(challengePrefix) && path !== challengePrefix;
   const read: IngressPath = {
     index,
@@ -212,6 +212,15 @@ function readPath(
     backend: readable ? backend : { kind: 'unreadable' },
   };
   return [nginx !== null && pathType === 'ImplementationSpecific' ? { ...read, specific: true } : read];
+}
+
+/** Whether the path at `at`, or a mapping around it, has a misspelt field such as `hots`, without which it matches too much. */
+function hasLostCondition(findings: readonly Finding[], at: FieldPath): boolean {
+  return findings.some(
+    ({ code, path }) =>
+      code === 'UnknownProtectingField' &&
+      path.slice(0, -1).every((step, index) => step === at[index] || index >= at.length),
+  );
 }
 
 /** Decodes a path like the router, for which `/%61` and `/a` are equal. */

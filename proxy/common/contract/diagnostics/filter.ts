@@ -11,7 +11,7 @@ export const filterDiagnostics = {
   RequirementMisplaced: {
     severity: 'warning',
     title: 'Requirement of a GlobalFilter is misplaced',
-    cause: 'A requirement names the wrong class or listener, or its annotation is misspelt or not on a Gateway.',
+    cause: 'A requirement names the wrong class or listener.',
     remedy: 'Correct it as the message says.',
   },
   AttachedFilterNotFound: {

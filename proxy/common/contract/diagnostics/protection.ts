@@ -1,4 +1,4 @@
-// The part of the catalogue (diagnostics.ts) about protections that have no effect. The objects are served anyway.
+// The part of the catalogue (diagnostics.ts) about protections that have no effect, or less than it seems.
 
 export const protectionDiagnostics = {
   ForeignProtectionUnclear: {
@@ -22,18 +22,20 @@ export const protectionDiagnostics = {
       'An open route has the same host or path as an older object that restricts access. A restore gives both new creation times, so the open one may win.',
     remedy: 'Remove the open route, or give it the same protection.',
   },
-  MisspeltRestriction: {
-    severity: 'warning',
-    title: 'Misspelt field that restricts',
-    cause:
-      'There is no such field here, but it resembles one that restricts requests, such as `audiences` or `pathPrefix`. The object is served without the restriction, and `easegress validate` exits with 1.',
-    remedy: 'Use the field, or the place, that the message suggests.',
-  },
   WeakDefault: {
     severity: 'warning',
     title: 'Default hardly restricts',
     cause: 'A field is missing, and its default allows far more than most people expect.',
     remedy: 'Set the field. If you want the default, write it out.',
+  },
+  AuthenticationWithoutEffect: {
+    severity: 'error',
+    isTransient: false,
+    title: 'Authentication cannot act',
+    cause:
+      'A filter that authenticates, such as a Validator, only runs when a server already has the request, or no request reaches it. The routes of its pipeline respond with 503.',
+    remedy:
+      'Run the filter before the one that calls the server. In a GlobalFilter, use `beforePipeline`. To leave the routes open, remove the filter.',
   },
   FilterNeverRuns: {
     severity: 'warning',

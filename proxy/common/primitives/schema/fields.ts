@@ -5,7 +5,7 @@
 // Meta keys that the product reads beside `description`:
 //   secret: true          redacted in messages, pages and logs
 //   protects: true        restricts access, so an object is refused rather than served without it
-//   restricts: true       narrows what is accepted, as do the fields below it, so `validate` fails if one is misspelt
+//   restricts: true       narrows what is accepted, as do the fields below it, so a misspelling of one is an error
 //   whenAbsent: (..) =>   a warning for a default that hardly restricts
 //   dependency, syntax    warnings for a field that does not work as written; see dependency.ts and syntax.ts
 //   inactive: true        accepted, but not supported yet

@@ -40,6 +40,7 @@ import { admits, gatewayBehind, listenerOrder, maxSetListeners } from './listene
 import { gatewayOptions } from '../options.ts';
 import { findGateway } from './port-settings.ts';
 import { allocatedPort, sharedPort, wantedPort, type WantedPort } from './ports.ts';
+import { privacyObstacle } from './shared-address.ts';
 import { earlierRivals, hasRivalsBelow, overLimitCell, setsTerminateTls } from './set-rivals.ts';
 
 export interface ListenerState {
@@ -156,7 +157,9 @@ function validateGateway(read: Reader, gateway: string): ValidationContext | nul
   const refusal = found.state === 'ours' ? gatewayRefusal(spec) : classRefusal(spec, found.finding);
   const obstacle =
     refusal === null
-      ? (routabilityObstacle(spec, placement.kind === 'separate') ?? obstacleOf(read, spec, placement))
+      ? (routabilityObstacle(spec, placement.kind === 'separate') ??
+        obstacleOf(read, spec, placement) ??
+        privacyObstacle(read, parsed.object, placement))
       : null;
   const diagnostics = [refusal ?? obstacle].flatMap((fault) =>
     fault === null ? [] : [diagnostic('GatewayNotAccepted', origin, fault.field, fault.message)],

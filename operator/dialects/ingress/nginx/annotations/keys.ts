@@ -37,7 +37,7 @@ export interface Verdict extends Statement {
   readonly verdict: Support | 'invalid';
   /** The paths respond with 503. */
   readonly closes: boolean;
-  /** For an object that the key names and that is not available. */
+  /** For a misspelt key, and for an object that the key names and that is not available. */
   readonly code?: DiagnosticCode;
 }
 

@@ -66,6 +66,10 @@ function setCatalogueVerdict(keys: Keys, key: string): void {
   const misspelled = near === null || near.endsWith(`-${key}`) ? undefined : catalogue.keys.get(near);
   const protects = !key.endsWith('-status-code') && (restricting.test(key) || misspelled?.protects === true);
   const unknown = 'the last version of ingress-nginx has no such annotation';
+  if (!protects && misspelled !== undefined) {
+    const message = `does not exist and has no effect; did you mean \`${nginxPrefix}${near}\`?`;
+    return void keys.verdicts.push({ key, verdict: 'meaningless', code: 'UnknownAnnotation', message, closes: false });
+  }
   const hint = near === null ? '' : `; the nearest is \`${near}\``;
   keys.setVerdict(key, protects ? 'unsupported' : 'meaningless', unknown + hint, protects);
 }

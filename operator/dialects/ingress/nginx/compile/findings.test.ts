@@ -36,12 +36,44 @@ describe('verdicts on annotations of ingress-nginx', () => {
     expect(findings(nginxIngress('b', keys)).find((line) => line.startsWith(code))).toContain(text);
   });
 
-  it.each(['ingress.kubernetes.io', 'example.com'])('warn about a protection with the prefix %s', (prefix) => {
-    const annotations = { [`${prefix}/whitelist-source-range`]: '10.0.0.0/8', [`${prefix}/ssl-redirect`]: 'true' };
-    const messages = (keys: Record<string, string>): string =>
-      findings(nginxIngress('b', keys, { annotations })).join('\n');
-    expect(messages({})).toContain(`ForeignAnnotation: ${prefix}/whitelist-source-range has no effect here`);
-    expect(messages({ 'whitelist-source-range': '10.0.0.0/8' })).not.toContain('ForeignAnnotation');
+  it.each([
+    ['ngnix.ingress.kubernetes.io/whitelist-source-range', 'InvalidAnnotation'],
+    ['ngnix.ingress.kubernetes.io/whitelist-source-ranges', 'InvalidAnnotation'],
+    ['nginx.ingress.kubernetes.io.whitelist-source-range', 'InvalidAnnotation'],
+    ['whitelist-source-range', 'InvalidAnnotation'],
+    ['ingress.kubernetes.io/whitelist-source-range', 'InvalidAnnotation'],
+    ['example.com/auth-url', 'InvalidAnnotation'],
+    ['easegress.ingress.kubernetes.io/auth-type', 'InvalidAnnotation'],
+    ['easegress.megaease.com/allow-ips', 'InvalidAnnotation'],
+    ['easegress.megaease.com/required-filters', 'InvalidAnnotation'],
+    ['ngnix.ingress.kubernetes.io/proxy-read-timeout', 'UnknownAnnotation'],
+    ['nginx.ingress.kubernetes.io/rewrite-taget', 'UnknownAnnotation'],
+    ['easegress.ingress.kubernetes.io/proxy-body-size', 'UnknownAnnotation'],
+    ['monitor.example.com/auth-type', ''],
+    ['example.com/ssl-redirect', ''],
+    ['nginx.org/proxy-read-timeout', ''],
+    ['description', ''],
+  ])('judge the name %s as `%s`', (name, code) => {
+    const codes = (more = {}): string =>
+      findings(nginxIngress('b', {}, { annotations: { [name]: '10.0.0.0/8', ...more } }))
+        .map((line) => line.split(':')[0])
+        .join();
+    expect(codes()).toBe(code);
+    expect(codes({ 'easegress.ingress.kubernetes.io/ignore': name })).toBe('');
+  });
+
+  it('name the annotation that was meant', () => {
+    expect(findings(nginxIngress('b', { 'rewrite-taget': '/' })).join()).toContain(
+      'did you mean `nginx.ingress.kubernetes.io/rewrite-target`?',
+    );
+  });
+
+  it.each([
+    [{ 'whitelist-source-range': '10.0.0.0/8' }, '10.0.0.0/8'],
+    [{}, '0.0.0.0/0'],
+  ])('accept another prefix if %j repeats it, or if %s restricts nothing', (keys, value) => {
+    const annotations = { 'example.com/whitelist-source-range': value };
+    expect(findings(nginxIngress('b', keys, { annotations })).join()).not.toContain('InvalidAnnotation');
   });
 
   it('do not mention the retry policy if the Service is missing', () => {
