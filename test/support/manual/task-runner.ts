@@ -105,7 +105,10 @@ export class TaskRunner implements AsyncDisposable {
   }
 
   /** With `asInCluster`, the ports and classes are those of the chart. */
-  async serve(example: TaskExample, { asInCluster = needsCluster(example) } = {}): Promise<RunningExample> {
+  async serve(
+    example: TaskExample,
+    { asInCluster = needsCluster(example), operatorFlags = {} } = {},
+  ): Promise<RunningExample> {
     const { operator, proxy } = chartFlags(example.chartValues);
     const options = { 'ingress-ports': { type: 'string' }, 'port-offset': { type: 'string' } } as const;
     const { values } = parseArgs({ args: this.gatewayFlags, options });
@@ -115,7 +118,7 @@ export class TaskRunner implements AsyncDisposable {
       asInCluster,
       graceMs: 0,
       manifests: { 'example.yaml': await this.manifestFile(example), ...(asInCluster && { 'classes.yaml': classes }) },
-      operatorFlags: { 'ingress-ports': values['ingress-ports'] ?? '', ...operator },
+      operatorFlags: { 'ingress-ports': values['ingress-ports'] ?? '', ...operator, ...operatorFlags },
       flags: { 'port-offset': values['port-offset'] ?? '', ...proxy },
     });
     return {
