@@ -70,6 +70,10 @@ export class TestGateway implements AsyncDisposable {
   private readonly run = new AsyncDisposableStack();
   private control: Control | null = null;
   private listeners: Unit<'listener'>[] = [];
+  /** `host:port` of all rules. */
+  private hosts: ReadonlySet<string> = new Set();
+  /** The key of the EndpointSlice of the functions' runner, or `` if there is none. Null until the gateway has started. */
+  private runnerSlice: string | null = null;
   private ingress = ingressOfFiles;
   private runtime: Runtime | null = null;
   private rejected: readonly Rejection[] = [];
@@ -124,6 +128,8 @@ export class TestGateway implements AsyncDisposable {
     // A filter answers 503 until it has read its keys or its discovery document.
     await until(() => BackgroundFetch.pending === 0, maxStartMs);
     this.listeners = unitsOf(control).filter((unit) => unit.kind === 'listener');
+    this.hosts = hostsOf(control.compiler.units());
+    this.runnerSlice = runnerSliceOf(control);
     this.ingress = control.compiling.ingress ?? ingressOfFiles;
     const rejections = this.rejected.flatMap(({ unit, diagnostics }) =>
       diagnostics.map(({ message }) => `${unit}: ${message}`),
@@ -136,7 +142,7 @@ export class TestGateway implements AsyncDisposable {
     const address = addressOf(url);
     const usual = url.protocol === 'https:' ? this.ingress.https : this.ingress.http;
     const ports = [address.port, Number(url.port || usual)];
-    const port = [...ports.filter((each) => this.hasHost(url, each)), ...ports]
+    const port = [...ports.filter((each) => this.hosts.has(`${url.hostname}:${each}`)), ...ports]
       .map((each) => this.listenerAt({ ...address, port: each }))
       .find((each) => each !== undefined);
     if (port !== undefined) return port;
@@ -148,21 +154,10 @@ export class TestGateway implements AsyncDisposable {
     return this.run.disposeAsync();
   }
 
-  /** The runner's EndpointSlices are the only ones that come from no file. */
   private runnerPort(): unknown {
-    const slice = this.control?.store.list().find(({ kind, location }) => kind === 'EndpointSlice' && location === '');
+    const { control } = this;
+    const slice = control?.store.get(this.runnerSlice ?? runnerSliceOf(control));
     return mappingsIn(slice?.spec['ports'])[0]?.['port'];
-  }
-
-  private hasHost({ hostname }: URL, port: number): boolean {
-    const units: Units = this.control?.compiler.units() ?? new Map<string, never>();
-    return [...units.values()].some(({ unit }) => {
-      if (unit.kind !== 'owner' || unitOf(units, unit.content.listener, 'listener')?.content.port !== port)
-        return false;
-      return unit.content.rules.some((rule) =>
-        unitOf(units, rule, 'rule')?.content.hosts.some(({ value }) => value === hostname),
-      );
-    });
   }
 
   private listenerAt({ host, port }: Address): number | undefined {
@@ -258,6 +253,23 @@ export async function until(isDone: () => boolean, maxMs: number): Promise<void>
 
 function addressOf(url: URL): Address {
   return serverOf(url.host, url.protocol === 'https:' ? 443 : 80);
+}
+
+function hostsOf(units: Units): Set<string> {
+  const hosts = new Set<string>();
+  for (const { unit } of units.values()) {
+    if (unit.kind !== 'owner') continue;
+    const port = unitOf(units, unit.content.listener, 'listener')?.content.port;
+    for (const rule of unit.content.rules)
+      for (const { value } of unitOf(units, rule, 'rule')?.content.hosts ?? []) hosts.add(`${value}:${port}`);
+  }
+  return hosts;
+}
+
+/** The runner's EndpointSlices are the only ones that come from no file. */
+function runnerSliceOf({ store }: Control): string {
+  const slice = store.list().find(({ kind, location }) => kind === 'EndpointSlice' && location === '');
+  return slice === undefined ? '' : keyOf(slice);
 }
 
 function unitsOf({ compiler }: Control): AnyUnit[] {

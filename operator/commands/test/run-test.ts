@@ -78,10 +78,12 @@ export async function runTest(
  * Finds misspelt server names. A test that expects such a server to get nothing, or to be down, would pass by mistake.
  */
 export function unknownServers(names: readonly string[], standIns: StandIns): string[] {
-  const known = [...standIns.known.keys()];
   return [...new Set(names)]
-    .filter((name) => name !== '' && !known.some((server) => standIns.isNamed(server, name)))
-    .map((name) => `there is no server ${name}; the objects have ${someOf(known, 10).join(', ') || 'none'}`);
+    .filter((name) => !standIns.hasName(name))
+    .map(
+      (name) =>
+        `there is no server ${name}; the objects have ${someOf([...standIns.known.keys()], 10).join(', ') || 'none'}`,
+    );
 }
 
 export function serverOf(attempt: { readonly endpoint: string } | undefined, { network }: TestGateway): string {

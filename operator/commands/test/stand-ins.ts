@@ -36,8 +36,9 @@ const webSocketId = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 export class StandIns implements Disposable {
   /** The requests received since the current test began. */
   calls: Call[] = [];
-  /** The servers that objects name or that were called, each with the Services that it belongs to. */
+  /** The servers that objects name or that were called, each with the names by which a test can mean it. */
   readonly known = new Map<string, Set<string>>();
+  private readonly allNames = new Set<string>();
   private scripts: readonly Script[] = [];
   private readonly ports = new Map<string, Promise<number>>();
   private readonly sockets = new Map<Socket, string>();
@@ -45,13 +46,20 @@ export class StandIns implements Disposable {
   private readonly identity = selfMadeCertificate(Date.now());
 
   add(server: string, alias = server): void {
-    getOrInsert(this.known, server, () => new Set([server])).add(alias);
+    const names = getOrInsert(this.known, server, () => new Set());
+    for (const name of [server, alias].flatMap(namesOf)) {
+      names.add(name);
+      this.allNames.add(name);
+    }
+  }
+
+  hasName(name: string): boolean {
+    return name === '' || this.allNames.has(normalName(name));
   }
 
   /** Whether a test means this server by `name`. */
   isNamed(server: string, name: string): boolean {
-    const wanted = name.toLowerCase().replace(/^localhost(?=:|$)/, loopback);
-    return name === '' || [...(this.known.get(server) ?? [server])].flatMap(namesOf).includes(wanted);
+    return name === '' || (this.known.get(server) ?? new Set(namesOf(server))).has(normalName(name));
   }
 
   selects({ server, path }: Selector, call: Call): boolean {
@@ -62,6 +70,7 @@ export class StandIns implements Disposable {
   begin(scripts: readonly Script[]): void {
     this.scripts = scripts.map((script) => ({ ...script, answers: [...script.answers] }));
     this.calls = [];
+    if (scripts.every(({ answers }) => answers.length > 0)) return;
     for (const [socket, server] of this.sockets) if (this.isDown(server)) socket.destroy();
   }
 
@@ -146,6 +155,10 @@ export function headersOf({ rawHeaders: raw }: IncomingMessage): Map<string, str
     headers.set(name, headers.has(name) ? `${headers.get(name)}, ${value}` : value);
   }
   return headers;
+}
+
+function normalName(name: string): string {
+  return name.toLowerCase().replace(/^localhost(?=:|$)/, loopback);
 }
 
 /** `cart.shop.svc:80` is also `80`, `cart`, `cart.shop`, `cart:80` and so on. */
