@@ -46,7 +46,7 @@ const overhead = 1024;
 const thread = { bytes: 0 };
 
 export class FileMemory {
-  private readonly limits: MemoryLimits;
+  readonly limits: MemoryLimits;
   private readonly now: () => number;
   /** By location and coding, least recently used first. */
   private readonly files = new Map<string, KeptFile>();
@@ -84,6 +84,15 @@ export class FileMemory {
   }
 
   keep(path: string, key: string, file: KeptFile): void {
+    this.store(key, file);
+    if (path.length > maxPathLength) return;
+    this.paths.delete(path);
+    this.paths.set(path, { file, checkedAt: file.usedAt, checking: false });
+    evictOldest(this.paths, maxPaths);
+  }
+
+  /** Adds a file that only find() returns, or marks it as used. */
+  store(key: string, file: KeptFile): void {
     const now = this.now();
     file.usedAt = now;
     if (this.files.get(key) === file) this.drop(key);
@@ -95,10 +104,6 @@ export class FileMemory {
       if (isLeft && usedAt > now - this.limits.ttlMs) break;
       this.forget(oldest);
     }
-    if (path.length > maxPathLength) return;
-    this.paths.delete(path);
-    this.paths.set(path, { file, checkedAt: now, checking: false });
-    evictOldest(this.paths, maxPaths);
   }
 
   clear(): void {

@@ -15,6 +15,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { z } from 'zod';
 import { readWhole } from '#proxy/protocols/exchange/body.ts';
+import { noBody } from '#proxy/protocols/exchange/body-relay.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
@@ -329,6 +330,44 @@ describe('FileServer', () => {
       const answer = await server()('/digits.txt', { Range: 'bytes=1-2' }, 'HEAD');
       expect([answer.status, answer.headers.get('content-length')]).toEqual([200, '10']);
     });
+  });
+
+  it.each([
+    ['a small file', 1000, {}, true],
+    ['a file that is read from disk', 500_000, {}, true],
+    ['a file that would fill the memory', 500_000, { cache: { bufferPoolSize: 600_000 } }, false],
+  ])('compresses %s once for each version, if it may keep the copy', async (_, size, spec, isKept) => {
+    const deps = new TestDeps(fileServer);
+    const bench = new FilterBench(fileServer, { root, compress: 'gzip', ...spec }, deps);
+    const bodyOf = async () => {
+      const run = bench.send('/bundle.js', { headers: HeaderList.of(['Accept-Encoding', 'gzip']) });
+      await vi.waitFor(() => expect(run.end).not.toBeNull(), { interval: 1 });
+      return run.response?.body ?? noBody;
+    };
+    /** A stream that is still being compressed has no length. */
+    const ask = async () => {
+      const body = await bodyOf();
+      const data = await new Promise<Buffer>((resolve, reject) =>
+        readWhole(body, size, (error, whole) => (error === null ? resolve(whole) : reject(error))),
+      );
+      return { isCopy: body.length !== -1, text: gunzipSync(data).toString() };
+    };
+    for (const letter of ['a', 'b']) {
+      const text = letter.repeat(size);
+      put('next.js', text);
+      renameSync(path.join(root, 'next.js'), path.join(root, 'bundle.js'));
+      deps.clock.advance(201);
+      // Clients that leave must neither cause a partial copy nor block later recordings. A small file is done at once.
+      for (let left = 0; size > 1000 && left < 5; left++) {
+        const body = await bodyOf();
+        body.start({ chunk() {}, end() {}, error() {} });
+        body.cancel(null);
+      }
+      expect([await ask(), await ask()]).toEqual([
+        { isCopy: false, text },
+        { isCopy: isKept, text },
+      ]);
+    }
   });
 
   it('prefers a compressed file that the client accepts', async () => {

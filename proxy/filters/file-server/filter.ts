@@ -18,6 +18,8 @@ import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { compressResponse } from '#proxy/toolkit/compression/gzip.ts';
 import { addVary } from '#proxy/toolkit/fields/vary.ts';
+import { CompressedCopies } from './compressed-copies.ts';
+import type { FoundFile } from './file-memory.ts';
 import { FileBody, type Piece } from './file-body.ts';
 import { folderRedirect, type FolderSpelling } from './folder-redirect.ts';
 import { GatewayFiles } from './gateway-files.ts';
@@ -47,14 +49,15 @@ export const fileServer = defineFilter({
 
 class FileServer implements FilterInstance<Result> {
   private readonly site: Site;
-  private readonly compresses: boolean;
+  /** Null unless the filter compresses. */
+  private readonly copies: CompressedCopies | null;
   private readonly scope: FilterScope;
   private readonly wrongMethod: ProxyError;
   private readonly trouble: (error: unknown) => void;
 
   constructor(site: Site, compresses: boolean, scope: FilterScope) {
     this.site = site;
-    this.compresses = compresses;
+    this.copies = compresses ? new CompressedCopies(site.memory) : null;
     this.scope = scope;
     this.wrongMethod = rejection(scope, 405, 'files can only be read with GET and HEAD');
     this.trouble = scope.trouble('root', 'cannot read the files to serve');
@@ -84,6 +87,7 @@ class FileServer implements FilterInstance<Result> {
   }
 
   dispose(): void {
+    this.copies?.dispose();
     this.site.memory.clear();
   }
 
@@ -104,7 +108,7 @@ class FileServer implements FilterInstance<Result> {
       range === undefined || !allowsRange(request.headers, validators) ? 'whole' : rangesOf(range, file.size);
     if (status !== 200 || ranges === 'none') {
       close(served);
-      return this.withoutFile(ctx, request, { status: status === 200 ? 416 : status, headers, size: file.size });
+      return this.withoutFile(ctx, request, { status: status === 200 ? 416 : status, headers, file });
     }
     if (ranges !== 'whole') {
       respondPart(ctx, served, { headers, ranges });
@@ -118,15 +122,15 @@ class FileServer implements FilterInstance<Result> {
     } else {
       ctx.response = { status: 200, reason: '', headers, body: bodyOf(served, [{ start: 0, end: length }]) };
     }
-    if (this.compresses) this.compress(ctx, request);
+    this.compress(ctx, request, file);
     return '';
   }
 
   private withoutFile(ctx: RequestContext, request: PipelineRequest, answer: WithoutFile): Result {
-    const { status, headers, size } = answer;
+    const { status, headers, file } = answer;
     if (status === 304) {
       ctx.response = { status, reason: '', headers, body: null };
-      if (this.compresses) this.compress(ctx, request);
+      this.compress(ctx, request, file);
       headers.delete('content-type');
       return '';
     }
@@ -134,16 +138,17 @@ class FileServer implements FilterInstance<Result> {
       status === 416
         ? 'the file has none of the requested ranges'
         : 'the If-Match or If-Unmodified-Since precondition failed';
-    const rangeHeaders = status === 416 ? HeaderList.of(['Content-Range', `bytes */${size}`]) : undefined;
+    const rangeHeaders = status === 416 ? HeaderList.of(['Content-Range', `bytes */${file.size}`]) : undefined;
     reject(ctx, rejection(this.scope, status, reason), rangeHeaders);
     return 'clientError';
   }
 
   /** Without Accept-Encoding the client gets the file as it is: tools that send none rarely decompress. */
-  private compress(ctx: RequestContext, request: PipelineRequest): void {
+  private compress(ctx: RequestContext, request: PipelineRequest, file: FoundFile): void {
     const { response } = ctx;
-    if (response === null || !isCompressible(response.headers.get('content-type') ?? '')) return;
-    if (request.headers.has('accept-encoding')) compressResponse(response, request);
+    const { copies } = this;
+    if (copies === null || response === null || !isCompressible(response.headers.get('content-type') ?? '')) return;
+    if (request.headers.has('accept-encoding')) compressResponse(response, request, (body) => copies.of(file, body));
     else addVary(response.headers, 'Accept-Encoding');
   }
 
@@ -184,7 +189,7 @@ function pathOf({ target }: PipelineRequest, { sentTarget, matchesAsSent }: Requ
 interface WithoutFile {
   readonly status: number;
   readonly headers: HeaderList;
-  readonly size: number;
+  readonly file: FoundFile;
 }
 
 interface Parts {

@@ -3,6 +3,7 @@
 import { createGunzip, createGzip } from 'node:zlib';
 import { negotiate } from '#proxy/common/primitives/net/negotiate.ts';
 import { CompressedBody } from './compressed-body.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { noteDecompressed } from '#proxy/pipeline/assembly/built-memory.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
@@ -15,13 +16,21 @@ export function compressRequest(request: PipelineRequest): void {
   if (transformRequest(request, () => createGzip({ level }))) headers.set('Content-Encoding', 'gzip');
 }
 
-export function compressResponse(response: PipelineResponse, request: PipelineRequest | null): void {
+export function gzipped(body: Body): Body {
+  return new CompressedBody(body, 'gzip', level);
+}
+
+/** `compress` may return a gzip copy of the body that it has kept. */
+export function compressResponse(
+  response: PipelineResponse,
+  request: PipelineRequest | null,
+  compress = gzipped,
+): void {
   const { headers } = response;
   if (!mayCompress(headers)) return;
   addVary(headers, 'Accept-Encoding');
   if (request !== null && !acceptsGzip(request.headers)) return;
-  if (wrapResponseBody(response, (body) => new CompressedBody(body, 'gzip', level)))
-    headers.set('Content-Encoding', 'gzip');
+  if (wrapResponseBody(response, compress)) headers.set('Content-Encoding', 'gzip');
 }
 
 /** Returns false if the body is not compressed with gzip. */
