@@ -20,7 +20,10 @@ function messagesFor(object: RawObject, bytes: Buffer): string {
 it.each([
   ['a header', pipeline({ kind: 'RequestAdaptor', header: { set: { 'X-Key': value } } })],
   ['a list of users', pipeline({ kind: 'Validator', basicAuth: { users: value } })],
-  ['an OpenAPI document', pipeline({ kind: 'OpenAPIValidator', document: { valueFrom: { configMapKeyRef: { name: 'keys', key: 'a' } } } })],
+  [
+    'an OpenAPI document',
+    pipeline({ kind: 'OpenAPIValidator', document: { valueFrom: { configMapKeyRef: { name: 'keys', key: 'a' } } } }),
+  ],
   [
     'a health check',
     pipeline({ kind: 'Proxy', pools: [{ ...pool, healthCheck: { username: 'a', password: value } }] }),
