@@ -1,11 +1,11 @@
 // The access phase of a route: address rules and authentication. By default a request must pass all of them; with
 // `satisfy: any` one is enough.
 
-import { type Action, type Condition, splitAuthUrl, type Step, type FilterFields } from '#proxy/filters/schemas.ts';
+import { type Condition, splitAuthUrl } from '#proxy/filters/schemas.ts';
 import { asksOwnHost, withServer } from './auth-server.ts';
 import type { Flow } from './flow.ts';
+import type { Action, FilterFields, Step } from './origins.ts';
 import { requestHeader, type Route } from './route.ts';
-import { marked, markOf } from './origins.ts';
 
 export const allAddresses = ['0.0.0.0/0', '::/0'];
 
@@ -137,7 +137,7 @@ export function addressSteps(rules: Route['addressRules'], allowed: boolean, act
     const when: Condition[] = [];
     if (earlier.length > 0) when.push({ value: '$remote_addr', within: earlier, not: true });
     if (networks !== allAddresses) when.push({ value: '$remote_addr', within: networks });
-    return [marked(markOf(own), { when, do: [action] })];
+    return [{ when, do: [action], origin: own.origin }];
   });
 }
 
@@ -155,6 +155,6 @@ function manyAddressSteps(rules: Route['addressRules'], allowed: boolean, action
       when: networks === allAddresses ? [] : [{ value: '$remote_addr', within: networks }],
       do: decide(allow === allowed ? '1' : ''),
     })),
-    marked(rules.map(markOf).at(-1), { when: [{ value: '${address-rule}' }], do: [action] }),
+    { when: [{ value: '${address-rule}' }], do: [action], origin: rules.at(-1)?.origin },
   ];
 }

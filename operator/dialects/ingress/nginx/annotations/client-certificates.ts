@@ -2,16 +2,16 @@
 // result is checked on each request.
 
 import type { ClientPolicy } from '#proxy/common/contract/units/host-tls.ts';
-import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
+import type { Condition } from '#proxy/filters/schemas.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { readCaBundle, readRevocationLists } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { compile, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
 import { failingDifference, type Keys, placeholderIn } from './keys.ts';
+import { type Action, type Step, withOrigin } from './origins.ts';
 import { requestHeader, type Route } from './route.ts';
 import { quoted } from './values.ts';
 import { textWithVariables } from './variables.ts';
-import { allMarked, marked } from './origins.ts';
 
 const secretKey = 'auth-tls-secret';
 const modeKey = 'auth-tls-verify-client';
@@ -36,15 +36,15 @@ export function readClientCertificates(keys: Keys, route: Route): void {
   const mode = readMode(keys);
   const policy = readPolicy(keys);
   // Many servers read `ssl_client_verify` as `ssl-client-verify`.
-  const mark = keys.mark(secretKey);
-  route.clientSteps.push(marked(mark, { do: [requestHeader('ssl*client*', '')] }));
+  const origin = keys.origin(secretKey);
+  route.clientSteps.push({ do: [requestHeader('ssl*client*', '')], origin });
   if (mode !== 'off') {
     if (policy !== undefined) route.tls.clients = policy;
-    route.clientSteps.push(...allMarked(mark, verificationSteps(mode, policy, readErrorPage(keys))));
+    route.clientSteps.push(...withOrigin(origin, verificationSteps(mode, policy, readErrorPage(keys))));
   }
-  route.clientSteps.push(...allMarked(keys.mark(nameKey), nameSteps(keys)));
+  route.clientSteps.push(...withOrigin(keys.origin(nameKey), nameSteps(keys)));
   route.requestHeaders.push(
-    ...certificateHeaders(keys).map(([name, value]) => marked(mark, requestHeader(name, value))),
+    ...certificateHeaders(keys).map(([name, value]) => ({ ...requestHeader(name, value), origin })),
   );
   if (mode === 'on' && route.httpsRedirect === false) {
     keys.setVerdict(

@@ -2,9 +2,9 @@
 // some time.
 
 import type { FilterOrigin, FilterOrigins } from '#operator/compile/result.ts';
-import { filterSchemas, type Step, type FilterFields } from '#proxy/filters/schemas.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { type FilterFields, originOfSteps, type Step, withoutOrigins } from './origins.ts';
 import type { PipelineFields } from './route.ts';
-import { fieldsOf, markOf, originOfSteps, unmarked, unmarkedStep } from './origins.ts';
 
 type Jumps = Record<string, string>;
 
@@ -69,18 +69,15 @@ export class Flow {
       filter,
       jumpIf: Object.fromEntries(Object.entries(jumpIf).map(([result, target]) => [result, resolved(target)])),
     }));
-    const filters = this.filters.map((filter) =>
-      filter.kind === 'Rewriter' ? { ...filter, steps: (filter.steps ?? []).map(unmarkedStep) } : unmarked(filter),
-    );
-    return { filters, flow };
+    return { filters: this.filters.map(withoutOrigins), flow };
   }
 
   /** A filter that only forwards to the path's backend has no entry. */
   origins(): FilterOrigins {
     const origins: Record<string, FilterOrigin> = {};
     for (const filter of this.filters) {
-      if (filter.kind === 'Rewriter') origins[filter.name] = originOfSteps(filter.steps ?? []);
-      else if (markOf(filter) !== undefined) origins[filter.name] = { fields: fieldsOf(markOf(filter)) };
+      if (filter.kind === 'Rewriter') origins[filter.name] = originOfSteps(filter.steps);
+      else if (filter.origin !== undefined) origins[filter.name] = { fields: filter.origin };
     }
     return origins;
   }

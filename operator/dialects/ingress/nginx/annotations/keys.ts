@@ -7,7 +7,10 @@ import type { NginxOptions } from './options.ts';
 import { isNetwork, parseCount, parseFlag, parseList, parseSize, parseTime, quoted } from './values.ts';
 import { placeholdersIn } from '#proxy/common/contract/units/unread.ts';
 import { withOtherEffect, prefixed } from '#operator/resources/validation/finding.ts';
-import { markPrefixes } from './origins.ts';
+import { type Origin, originOf } from './origins.ts';
+
+/** Precedes the name of a snippet from the controller's ConfigMap. */
+export const globalSource = 'global:';
 
 export type Annotations = Readonly<Record<string, string>>;
 
@@ -91,10 +94,10 @@ export class Keys {
     return this.catalogue.keys.has(key) && (this.configured[key] ?? '').trim() !== '';
   }
 
-  /** Says where the value of the key is written (origins.ts). */
-  mark(key: string): string {
-    if (!this.has(key)) return key.startsWith(markPrefixes.option) ? key : markPrefixes.option + key;
-    return this.context.inherited?.includes(key) === true ? markPrefixes.inherited + key : key;
+  /** Says where the value of the key is written. */
+  origin(key: string): Origin {
+    if (!this.has(key)) return originOf(key.replace(globalSource, ''), 'option');
+    return originOf(key, this.context.inherited?.includes(key) === true ? 'inherited' : undefined);
   }
 
   text(key: string): string | undefined {

@@ -37,11 +37,11 @@ it.each<Record<string, string>>([
   { 'rewrite-target': '/b', 'x-forwarded-prefix': '/a' },
   { 'temporal-redirect': 'https://a.test' },
   { 'upstream-vhost': 'a.test' },
-])('names the filters of %j, and sends no mark to proxies', (keys) => {
+])('names the filters of %j, and sends no origin to proxies', (keys) => {
   const { made, labels } = pipelineOf(keys);
   expect(new Set(labels.join().match(/(?<=`)[a-z-]+(?=`)/g))).toEqual(new Set(Object.keys(keys)));
   expect(labels).not.toContain(null);
-  expect(JSON.stringify(made?.unit)).not.toContain('writtenIn');
+  expect(JSON.stringify(made?.unit)).not.toContain('"origin":');
 });
 
 it('names the option of the class if the Ingress has no such annotation', () => {

@@ -1,57 +1,54 @@
-// Remembers which annotation each generated step, action and filter comes from, so that tools can name it. The mark is an
-// ordinary member, which survives copies and comparisons. flow.ts removes the mark, so that it is never part of a unit.
+// The steps, actions and filters that annotations generate. Each may have an `origin`, which says where it is written, so
+// that tools can name the annotation. flow.ts removes the origins, so that they are never part of a unit.
 
 import type { FilterOrigin, WrittenField } from '#operator/compile/result.ts';
-import type { Step } from '#proxy/filters/schemas.ts';
+import type * as filters from '#proxy/filters/schemas.ts';
 
-/** The prefixes of a mark for a key that the Ingress does not have itself. */
-export const markPrefixes = { option: 'global:', inherited: 'inherited:', canary: 'canary:' } as const;
+export type Origin = readonly WrittenField[];
 
-const places: Readonly<Partial<Record<string, string>>> = {
-  [markPrefixes.option]: '`nginxClass.config`',
-  [markPrefixes.inherited]: 'another Ingress of the host',
-  [markPrefixes.canary]: 'the canary Ingress',
+export interface HasOrigin {
+  readonly origin?: Origin | undefined;
+}
+
+export type Action = filters.Action & HasOrigin;
+export type Step = Omit<filters.Step, 'do'> & HasOrigin & { do: Action[] };
+type AnyFilter = HasOrigin &
+  (Exclude<filters.FilterFields, { kind: 'Rewriter' }> | { name: string; kind: 'Rewriter'; steps: Step[] });
+export type FilterFields<Kind extends AnyFilter['kind'] = AnyFilter['kind']> = Extract<AnyFilter, { kind: Kind }>;
+
+/** Where a key is written if the Ingress does not have it itself. */
+const places = {
+  option: '`nginxClass.config`',
+  inherited: 'another Ingress of the host',
+  canary: 'the canary Ingress',
 };
 
-interface Marked {
-  /** Keys without the prefix of ingress-nginx, separated by spaces. */
-  readonly writtenIn?: string;
+/** `name` is a key without the prefix of ingress-nginx. */
+export function originOf(name: string, place?: keyof typeof places): Origin {
+  return [place === undefined ? { name } : { name, of: places[place] }];
 }
 
-/** Returns a copy of the part with the mark. A part that has a mark keeps it. */
-export function marked<T extends object>(mark: string | undefined, part: T): T {
-  return mark === undefined || markOf(part) !== undefined ? part : { ...part, writtenIn: mark };
+/** Gives the origin to the parts that have none yet. */
+export function withOrigin<T extends HasOrigin>(origin: Origin | undefined, parts: readonly T[]): T[] {
+  return parts.map((part) => ({ ...part, origin: part.origin ?? origin }));
 }
 
-export function allMarked<T extends object>(mark: string | undefined, parts: readonly T[]): T[] {
-  return parts.map((part) => marked(mark, part));
-}
-
-export function markOf(part: object): string | undefined {
-  return (part as Marked).writtenIn;
-}
-
-export function unmarked<T extends object>(part: T): T {
-  if (markOf(part) === undefined) return part;
-  const { writtenIn: _, ...rest } = part as T & Marked;
-  // Type-safe because the mark is no member of T.
-  return rest as T;
-}
-
-export function unmarkedStep(step: Step): Step {
-  return step.do.some(markOf) ? { ...unmarked(step), do: step.do.map(unmarked) } : unmarked(step);
+export function withoutOrigins(fields: FilterFields): filters.FilterFields {
+  const { origin: _, ...filter } = fields;
+  if (filter.kind !== 'Rewriter') return filter;
+  const steps = filter.steps.map(({ origin: _step, ...step }) => ({
+    ...step,
+    do: step.do.map(({ origin: _action, ...action }) => action),
+  }));
+  return { ...filter, steps };
 }
 
 export function originOfSteps(all: readonly Step[]): FilterOrigin {
-  const marks = all.map((step) => [markOf(step), ...step.do.map(markOf)].filter((mark) => mark !== undefined));
-  const fieldsIn = (some: readonly string[]): WrittenField[] => [...new Set(some)].flatMap(fieldsOf);
-  return { fields: fieldsIn(marks.flat()), steps: marks.map(fieldsIn) };
+  const steps = all.map((step) => joined([step, ...step.do].map(({ origin }) => origin ?? [])));
+  return { fields: joined(steps), steps };
 }
 
-export function fieldsOf(mark: string | undefined): WrittenField[] {
-  return (mark?.split(' ') ?? []).map((key) => {
-    const start = key.indexOf(':') + 1;
-    const of = places[key.slice(0, start)];
-    return of === undefined ? { name: key } : { name: key.slice(start), of };
-  });
+/** Each field once, in the order of its first mention. */
+export function joined(origins: readonly Origin[]): Origin {
+  return [...new Map(origins.flat().map((field) => [`${field.of} ${field.name}`, field])).values()];
 }

@@ -8,28 +8,20 @@
 //
 //   checks: entrance ─▶ server steps ─▶ steps ─▶ limits ─▶ access      rest: snippets, rewrite ─▶ request headers ─▶ proxy …
 
-import {
-  literal,
-  variablesIn,
-  type Action,
-  type Step,
-  type FieldsOf,
-  type PoolFields,
-  type FilterFields,
-} from '#proxy/filters/schemas.ts';
+import { literal, variablesIn, type FieldsOf, type PoolFields } from '#proxy/filters/schemas.ts';
 import { type AccessPlace, addAccess, passwordRemoval } from './access.ts';
 import { affinityFields } from './groups/balancing.ts';
 import { canaryChoice, canaryPool } from './groups/canaries.ts';
 import { errorChoice, errorRequest } from './groups/error-pages.ts';
 import { sharedBy } from './groups/limits.ts';
 import { Flow } from './flow.ts';
+import { type Action, type FilterFields, originOf, type Step, withOrigin } from './origins.ts';
 import { rewriteSteps } from './rewrite.ts';
 import { bufferingOf, type PipelineFields, requestHeader, type Route, timeoutsOf } from './route.ts';
 import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase, handOver } from '../snippets/phases.ts';
 import type { PathLocation } from '../snippets/search.ts';
 import { fromPcre } from './values.ts';
 import { type PlaceVariable, placeVariables } from './variables.ts';
-import { allMarked, marked, markPrefixes } from './origins.ts';
 
 /** What a pipeline depends on besides its route. What the route does not need is left out, so that paths share pipelines. */
 export interface Place {
@@ -158,7 +150,7 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   const answered = hasErrors && route.interceptsErrors ? 'errors' : 'END';
   const afterAnswer = { '': answered, failureCode: answered };
   if (canary !== undefined && place.canary !== undefined) {
-    const choice = allMarked('affinity', canaryChoice(route, place.canary, place));
+    const choice = withOrigin(originOf('affinity'), canaryChoice(route, place.canary, place));
     flow.steps('split', choice, { result0: 'canary', '': 'proxy' });
     const pool = {
       ...canary,
@@ -166,7 +158,7 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
       ...affinityFields(route, place.cookiePath, '-canary'),
     };
     // A backend without endpoints gives `internalError`.
-    const filter = marked(`${markPrefixes.canary}canary`, proxyFilter('canary', pool, route.proxy));
+    const filter = { ...proxyFilter('canary', pool, route.proxy), origin: originOf('canary', 'canary') };
     flow.filter(filter, { ...afterAnswer, internalError: 'proxy' });
   }
   const main = proxyFilter(
@@ -181,13 +173,16 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   else flow.filter(main, { ...afterAnswer, internalError: 'error-request' });
   if (hasErrors) {
     flow.catchAll('errors');
-    const choice = allMarked(route.errorMark, errorChoice(route, fallback !== undefined));
+    const choice = withOrigin(route.errorOrigin, errorChoice(route, fallback !== undefined));
     flow.steps('errors', [...route.errorSteps, ...choice], { result0: 'END' });
   }
   if (fallback === undefined) return;
-  flow.steps('error-request', allMarked('default-backend', [...addressSteps(route), ...errorRequest(route)]));
+  flow.steps(
+    'error-request',
+    withOrigin(originOf('default-backend'), [...addressSteps(route), ...errorRequest(route)]),
+  );
   const pool = { ...fallback, ...bufferingOf(route), ...timeoutsOf(route) };
-  flow.filter(marked('default-backend', proxyFilter('default-backend', pool, {})));
+  flow.filter({ ...proxyFilter('default-backend', pool, {}), origin: originOf('default-backend') });
 }
 
 function proxyFilter(name: string, pool: PoolFields, fields: FieldsOf<'Proxy'>): FilterFields {
@@ -209,10 +204,10 @@ function hasRules({ snippets }: Readonly<Route>, { matched, isRoot }: Place): bo
   return matched || isRoot === true || (snippets?.locations.length ?? 0) > 0;
 }
 
-function wwwSteps({ wwwRedirect: status, wwwMark }: Readonly<Route>, { www }: Place): Step[] {
+function wwwSteps({ wwwRedirect: status, wwwOrigin }: Readonly<Route>, { www }: Place): Step[] {
   if (www === undefined) return [];
   const location = `$scheme://${www.to}$request_uri`;
-  return [{ when: [{ value: '$host', equals: www.from }], do: [marked(wwwMark, { respond: { status, location } })] }];
+  return [{ when: [{ value: '$host', equals: www.from }], do: [{ respond: { status, location }, origin: wwwOrigin }] }];
 }
 
 /** A backend that ends strings at NUL would read `/admin%00` as `/admin`, which another Ingress may protect. */
@@ -260,7 +255,7 @@ function redirectOrRewrite({ rewriteTarget, redirect, snippets }: Readonly<Route
     step.do.some(({ path }) => path !== undefined),
   );
   const steps = rewriteSteps({ pattern: `(?i)${moves ? '' : '^'}${fromPcre(pattern)}`, replacement: rewriteTarget });
-  return allMarked('rewrite-target', steps);
+  return withOrigin(originOf('rewrite-target'), steps);
 }
 
 export interface Needs {

@@ -1,6 +1,7 @@
 // The `rewrite` directive of nginx as steps of a Rewriter.
 
-import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
+import type { Condition } from '#proxy/filters/schemas.ts';
+import type { Action, Step } from './origins.ts';
 
 export interface Rewrite {
   readonly pattern: string;

@@ -3,15 +3,16 @@
 
 import type { z } from 'zod';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
-import type { Action, Step, FieldsOf, PoolFields, FilterFields } from '#proxy/filters/schemas.ts';
+import type { FieldsOf, PoolFields, FilterFields as PlainFilter } from '#proxy/filters/schemas.ts';
 import type { PathTracing } from '#proxy/common/contract/units/tracing.ts';
 import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 import type { policySchema } from '#operator/resources/pipeline/resilience.ts';
 import type { Snippets } from '../snippets/model.ts';
+import type { Action, FilterFields, HasOrigin, Origin, Step } from './origins.ts';
 
 /** The fields of a Pipeline, as users would write them. */
 export type PipelineFields = {
-  readonly filters: FilterFields[];
+  readonly filters: PlainFilter[];
   readonly flow: { readonly filter: string; readonly jumpIf: Record<string, string> }[];
   readonly resilience?: Route['resilience'];
 };
@@ -33,8 +34,7 @@ export interface Route {
   aliases: string[];
   /** Status of the redirect between `www.host` and `host`; 0 for none. */
   wwwRedirect: number;
-  /** Where that redirect is written (origins.ts). */
-  wwwMark?: string;
+  wwwOrigin?: Origin;
   /** Null leaves the default; `always` also redirects hosts without TLS. */
   httpsRedirect: boolean | 'always' | null;
   /** How the host treats requests from a load balancer that terminates TLS. */
@@ -76,7 +76,7 @@ export interface Route {
   forwardedPrefix?: Action;
   limits: FilterFields[];
   /** The first rule that matches the client's address decides. */
-  addressRules: { readonly allow: boolean; readonly networks: string[] }[];
+  addressRules: ({ readonly allow: boolean; readonly networks: string[] } & HasOrigin)[];
   authentication: FilterFields[];
   /** Paths of the Ingress that start with one of these need no authentication. */
   publicPaths: string[];
@@ -99,8 +99,7 @@ export interface Route {
   /** Name of the Service that responds for a backend without endpoints, and for `errorCodes`. */
   defaultBackend: string;
   errorCodes: number[];
-  /** Where `errorCodes` are written. */
-  errorMark?: string;
+  errorOrigin?: Origin;
   /** Steps that may replace an error response. Never combined with `errorCodes`. */
   errorSteps: Step[];
   /** Backend responses with one of `errorCodes` are replaced too. */

@@ -1,6 +1,6 @@
 // Directives that adjust the authentication which annotations have set up, and the snippet for the request to its server.
 
-import type { Step, FilterFields } from '#proxy/filters/schemas.ts';
+import type { FilterFields, Step } from '../annotations/origins.ts';
 import type { Route } from '../annotations/route.ts';
 import { parseTime } from '../annotations/values.ts';
 import type { Block } from './block.ts';

@@ -2,7 +2,7 @@
 //
 //   server { server-snippet   location PATH { annotations   configuration-snippet } }
 
-import type { Step } from '#proxy/filters/schemas.ts';
+import { joined, type Step, withOrigin } from '../annotations/origins.ts';
 import type { Route } from '../annotations/route.ts';
 import { adjustAuthentication, externalAuth, readAuthSnippet } from './authentication.ts';
 import { Block } from './block.ts';
@@ -17,7 +17,6 @@ import { addressRules, denials, entrySteps, realIpSteps } from './restrictions.t
 import { isRerouting, scriptOf } from './script.ts';
 import { accessSteps, bodyLimit, byBlock, isOfPath, requestSteps, type Scope } from './settings.ts';
 import { upstreamOf } from './upstream.ts';
-import { allMarked } from '../annotations/origins.ts';
 
 /** `inherited`: the refusals in the server snippet of another Ingress. */
 export type Sources = Readonly<Record<'server' | 'inherited' | 'location' | 'auth', readonly Directive[]>>;
@@ -37,9 +36,9 @@ export function compileSnippets(reader: Reader, sources: Sources, route: Route):
   const response = byBlock([{ block: server }, ...scopes], ({ block }) => [{ do: responseActions(block) }]);
   // Blocks inherit settings from each other, so the steps for settings come from all snippets that have some.
   const settings = all.filter(({ name }) => name !== 'location' && !scriptDirectives.has(name));
-  const mark = [...new Set(settings.map(({ source }) => reader.keys.mark(source)))].join(' ') || undefined;
-  const ofSettings = (steps: readonly Step[]): Step[] => allMarked(mark, steps);
-  route.beforeProxy = allMarked(mark, route.beforeProxy);
+  const origin = settings.length === 0 ? undefined : joined(settings.map(({ source }) => reader.keys.origin(source)));
+  const ofSettings = (steps: readonly Step[]): Step[] => withOrigin(origin, steps);
+  route.beforeProxy = withOrigin(origin, route.beforeProxy);
   route.errorSteps = ofSettings(route.errorSteps);
   return {
     response: ofSettings(response.map((step) => (step.when === undefined ? step : { ...step, onResponse: true }))),

@@ -1,7 +1,8 @@
 // Conditions of `if` and `location`, and their regular expressions.
 
 import { compile, quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
-import { literal, type Condition, type Step } from '#proxy/filters/schemas.ts';
+import { literal, type Condition } from '#proxy/filters/schemas.ts';
+import type { Step } from '../annotations/origins.ts';
 import { fromPcre, regexpProblem } from '../annotations/values.ts';
 import { assign, type Location, state } from './model.ts';
 import type { Directive } from './parser.ts';

@@ -1,8 +1,9 @@
 // Directives that change headers, including those of the module headers-more.
 
-import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
+import type { Condition } from '#proxy/filters/schemas.ts';
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { cookieReplacement, redirectReplacement } from '../annotations/groups/headers.ts';
+import type { Action, Step } from '../annotations/origins.ts';
 import { requestHeader, responseHeader } from '../annotations/route.ts';
 import { isHeaderName, parseTime, regexpProblem } from '../annotations/values.ts';
 import type { Block } from './block.ts';

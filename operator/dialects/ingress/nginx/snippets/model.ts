@@ -1,6 +1,7 @@
 // The snippets of a route after they have been read, and the variables in which the generated steps keep their state.
 
-import type { Action, Condition, Step, FieldsOf, PoolFields, FilterFields } from '#proxy/filters/schemas.ts';
+import type { Condition, FieldsOf, PoolFields } from '#proxy/filters/schemas.ts';
+import type { Action, FilterFields, Step } from '../annotations/origins.ts';
 
 export interface Location {
   readonly id: string;

@@ -2,8 +2,9 @@
 // generate. A flow has no loops, so the search that nginx repeats after a rewrite is unrolled a few times
 // for the snippet's own locations. A rewrite that leads to a path of the host hands the request back to the router.
 
-import { type Condition, fromServer, type Step, type PoolFields } from '#proxy/filters/schemas.ts';
+import { type Condition, fromServer, type PoolFields } from '#proxy/filters/schemas.ts';
 import type { Flow } from '../annotations/flow.ts';
+import { originOf, type Step } from '../annotations/origins.ts';
 import { bufferingOf, type Route } from '../annotations/route.ts';
 import {
   assign,
@@ -18,7 +19,6 @@ import {
   state,
 } from './model.ts';
 import { foreignId, pathCandidates, type PathLocation, scriptSteps, searchSteps } from './search.ts';
-import { marked } from '../annotations/origins.ts';
 
 const maxSearches = 3;
 
@@ -143,11 +143,12 @@ export function addContentPhase(
       flow.steps(name, [{ when, do: [refusal(503, 'the backend that a snippet names is not available')] }]);
       continue;
     }
+    const origin = originOf(key);
     const other: Step = { when: [{ ...holds('backend', name), not: true }], do: [{ result: 'result0' }] };
-    flow.steps(`${name}-choice`, [marked(key, other)], { result0: `${name}-end` });
-    for (const filter of beforeProxy) flow.filter(marked(key, { ...filter, name: `${name}-${filter.name}` }));
+    flow.steps(`${name}-choice`, [{ ...other, origin }], { result0: `${name}-end` });
+    for (const filter of beforeProxy) flow.filter({ origin, ...filter, name: `${name}-${filter.name}` });
     flow.filter(
-      marked(key, { name, kind: 'Proxy', ...proxy, pools: [{ ...pools[name], ...bufferingOf(route), ...pool }] }),
+      { name, kind: 'Proxy', ...proxy, pools: [{ ...pools[name], ...bufferingOf(route), ...pool }], origin },
       { '': 'END', failureCode: 'END' },
     );
     flow.steps(`${name}-end`, []);

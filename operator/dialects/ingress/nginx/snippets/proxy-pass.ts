@@ -3,13 +3,14 @@
 
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { literal, type Step } from '#proxy/filters/schemas.ts';
+import { literal } from '#proxy/filters/schemas.ts';
 import { redirectReplacement } from '../annotations/groups/headers.ts';
+import { globalSource } from '../annotations/keys.ts';
+import type { Step } from '../annotations/origins.ts';
 import { requestHeader } from '../annotations/route.ts';
 import type { Block } from './block.ts';
 import { assign, type Backend, holds, type Location, mainId, refusal, type Upstream } from './model.ts';
 import { allDirectives, type Directive, snippetLimits } from './parser.ts';
-import { globalSource } from './reader.ts';
 import { upstreamOf } from './upstream.ts';
 
 export class Backends {

@@ -4,14 +4,11 @@
 import { variablesIn } from '#proxy/filters/schemas.ts';
 import { type Statement, statementOf } from '#proxy/common/contract/diagnostics.ts';
 import { prefixed } from '#operator/resources/validation/finding.ts';
-import type { Keys, Verdict } from '../annotations/keys.ts';
+import { globalSource, type Keys, type Verdict } from '../annotations/keys.ts';
 import { quoted } from '../annotations/values.ts';
 import { unknownVariable } from '../annotations/variables.ts';
 import { allDirectives, type Directive } from './parser.ts';
-import { markPrefixes } from '../annotations/origins.ts';
 
-/** Precedes the name of a snippet from the controller's ConfigMap. */
-export const globalSource = markPrefixes.option;
 const maxVerdicts = 16;
 
 export class Reader {

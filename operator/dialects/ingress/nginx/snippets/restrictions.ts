@@ -1,25 +1,25 @@
 // Directives that refuse requests by address or method, and those that decide what the client's address is.
 
-import type { Condition, Step } from '#proxy/filters/schemas.ts';
+import type { Condition } from '#proxy/filters/schemas.ts';
 import { addressSteps, allAddresses } from '../annotations/access.ts';
+import type { Step } from '../annotations/origins.ts';
 import type { Route } from '../annotations/route.ts';
 import { isHeaderName, isNetwork } from '../annotations/values.ts';
 import type { Block } from './block.ts';
 import { assign, guarded, holds, refusal, state, reroutedFrom } from './model.ts';
 import type { Directive } from './parser.ts';
 import type { Reader } from './reader.ts';
-import { marked } from '../annotations/origins.ts';
 
 export function addressRules(reader: Reader, directives: readonly Directive[]): Route['addressRules'] {
   const rules: Route['addressRules'] = [];
   for (const directive of directives) {
     const allow = directive.name === 'allow';
-    const mark = reader.keys.mark(directive.source);
-    if (directive.args[0] === 'all') return [...rules, marked(mark, { allow, networks: allAddresses })];
+    const origin = reader.keys.origin(directive.source);
+    if (directive.args[0] === 'all') return [...rules, { allow, networks: allAddresses, origin }];
     const networks = networksOf(reader, directive);
     const last = rules.at(-1);
     if (last?.allow === allow) last.networks.push(...networks);
-    else rules.push(marked(mark, { allow, networks }));
+    else rules.push({ allow, networks, origin });
   }
   return rules;
 }
@@ -50,7 +50,10 @@ export function entrySteps(block: Block): Step[] {
     { ...reroutedFrom('same'), not: true },
     { value: '$easegress_redirected', equals: '' },
   ];
-  return [marked(reader.keys.mark(internal.source), { when, do: [refusal(404, '`internal` in a snippet')] }), ...steps];
+  return [
+    { when, do: [refusal(404, '`internal` in a snippet')], origin: reader.keys.origin(internal.source) },
+    ...steps,
+  ];
 }
 
 const maxHops = 4;

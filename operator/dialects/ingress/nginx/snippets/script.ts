@@ -1,13 +1,13 @@
 // `if`, `set`, `rewrite`, `return` and `break`, which nginx runs in source order, before it checks access.
 
-import { isBuiltIn, type Action, type Step } from '#proxy/filters/schemas.ts';
+import { isBuiltIn } from '#proxy/filters/schemas.ts';
+import { type Action, type Step, withOrigin } from '../annotations/origins.ts';
 import { rewriteSteps } from '../annotations/rewrite.ts';
 import type { Block } from './block.ts';
 import { ifConditions, matching } from './conditions.ts';
 import { assign, guarded, holds } from './model.ts';
 import type { Directive } from './parser.ts';
 import type { Reader } from './reader.ts';
-import { allMarked } from '../annotations/origins.ts';
 
 const stop: Action = { result: '' };
 
@@ -31,7 +31,7 @@ export function scriptOf(block: Block, path = ''): Step[] {
       return [{ when, do: [...enter, ...steps.flatMap((step) => step.do)] }];
     return [{ when, do: [...enter, assign('if', inner.id)] }, ...guarded([holds('if', inner.id)], steps)];
   };
-  return block.directives.flatMap((one) => allMarked(block.reader.keys.mark(one.source), stepsOf(one)));
+  return block.directives.flatMap((one) => withOrigin(block.reader.keys.origin(one.source), stepsOf(one)));
 }
 
 const changeable = /^(args$|best_http_host$|pass_|(http|arg|cookie)_)/;

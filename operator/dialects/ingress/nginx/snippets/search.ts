@@ -1,7 +1,7 @@
 // nginx's search for a location, as steps: an exact match, else the longest prefix if it has `^~`, else the first regular
 // expression, else the longest prefix. The router has already chosen a path, which competes with the snippet's locations.
 
-import type { Step } from '#proxy/filters/schemas.ts';
+import type { Step } from '../annotations/origins.ts';
 import { fromPcre } from '../annotations/values.ts';
 import { hasPrefix, isPath } from './conditions.ts';
 import { assign, guarded, holds, type Location, mainId, state } from './model.ts';

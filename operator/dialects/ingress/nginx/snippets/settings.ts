@@ -1,7 +1,8 @@
 // The settings of a block as steps. Which block applies is only known after the scripts have run, so steps are guarded
 // by the id of their block, unless all blocks have the same settings.
 
-import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
+import type { Condition } from '#proxy/filters/schemas.ts';
+import type { Action, Step } from '../annotations/origins.ts';
 import { requestHeader, type Route } from '../annotations/route.ts';
 import { parseSize } from '../annotations/values.ts';
 import { allowSkipping, externalAuth } from './authentication.ts';

@@ -5,9 +5,9 @@ import {
   nginxCacheHeaders,
   variablesIn,
   type PoolFields,
-  type FilterFields,
   type FieldsOf,
 } from '#proxy/filters/schemas.ts';
+import type { FilterFields } from '../annotations/origins.ts';
 import { parseCount, parseSize, parseTime } from '../annotations/values.ts';
 import type { Block } from './block.ts';
 import { mainId, type Upstream } from './model.ts';

@@ -1,6 +1,6 @@
 import { allAddresses } from '../access.ts';
 import { type Feature, works } from '../feature.ts';
-import { allMarked, marked } from '../origins.ts';
+import { withOrigin } from '../origins.ts';
 
 const list = works('', { protects: true, global: true });
 
@@ -18,13 +18,13 @@ export const addresses: Feature = {
     if (blocked !== undefined) {
       const respond = { status: 403, reason: 'the client address is blocked' };
       const when = [{ value: '$remote_addr', within: blocked }];
-      route.steps.push(marked(keys.mark('block-cidrs'), { when, do: [{ respond }] }));
+      route.steps.push({ when, do: [{ respond }], origin: keys.origin('block-cidrs') });
     } else if (keys.text('block-cidrs') !== undefined) {
       keys.setVerdict('block-cidrs', 'invalid', 'cannot be applied; correct it', true);
     }
     const denied = keys.networks('denylist-source-range');
     if (denied !== undefined)
-      route.addressRules.push(marked(keys.mark('denylist-source-range'), { allow: false, networks: denied }));
+      route.addressRules.push({ allow: false, networks: denied, origin: keys.origin('denylist-source-range') });
     const [newer, older] = ['allowlist-source-range', 'whitelist-source-range'];
     const key = keys.has(newer) || keys.text(older) === undefined ? newer : older;
     if (key === newer) keys.unused([older], `\`${newer}\` takes precedence`);
@@ -40,13 +40,13 @@ export const addresses: Feature = {
       );
     const allowed = keys.networks(key);
     if (allowed !== undefined && !allAddresses.every((network) => allowed.includes(network))) {
-      const rules = [
+      const rules: typeof route.addressRules = [
         { allow: true, networks: allowed },
         { allow: false, networks: allAddresses },
       ];
-      route.addressRules.push(...allMarked(keys.mark(key), rules));
+      route.addressRules.push(...withOrigin(keys.origin(key), rules));
     } else if (allowed !== undefined) {
-      route.addressRules.push(marked(keys.mark(key), { allow: true, networks: allAddresses }));
+      route.addressRules.push({ allow: true, networks: allAddresses, origin: keys.origin(key) });
     }
     route.satisfyAny = keys.choice('satisfy', ['all', 'any']) === 'any';
   },

@@ -1,10 +1,10 @@
 // Basic authentication, and authentication by another server. access.ts combines them with the address rules.
 
 import { differs, type Feature, meaningless, works } from '../feature.ts';
+import { originOf } from '../origins.ts';
 import { parseList } from '../values.ts';
 import { readBasicAuth } from './basic-auth.ts';
 import { globalAuthKeys, readExternalAuth } from './external-auth.ts';
-import { marked } from '../origins.ts';
 
 const protects = { protects: true } as const;
 const keptAlive = meaningless('connections to the authentication server are always kept alive');
@@ -40,9 +40,12 @@ export const authentication: Feature = {
   },
   read(keys, route) {
     const [basic, external] = [readBasicAuth(keys), readExternalAuth(keys)];
-    if (basic !== null) route.authentication.push(marked('auth-type', basic));
+    if (basic !== null) route.authentication.push({ ...basic, origin: originOf('auth-type') });
     if (external !== null)
-      route.authentication.push(marked(keys.has('auth-url') ? 'auth-url' : keys.mark('global-auth-url'), external));
+      route.authentication.push({
+        ...external,
+        origin: keys.has('auth-url') ? originOf('auth-url') : keys.origin('global-auth-url'),
+      });
     if (route.authentication.length > 0) route.publicPaths = parseList(keys.text('no-auth-locations') ?? '');
   },
 };

@@ -1,7 +1,8 @@
 // `auth-type: basic` as a Validator. Findings give line numbers of the Secret, never its content.
 
-import { hashFault, isHash, type FilterFields } from '#proxy/filters/schemas.ts';
+import { hashFault, isHash } from '#proxy/filters/schemas.ts';
 import { failingDifference, type Keys, placeholderIn } from '../keys.ts';
+import type { FilterFields } from '../origins.ts';
 import { quoted } from '../values.ts';
 
 export function readBasicAuth(keys: Keys): FilterFields | null {

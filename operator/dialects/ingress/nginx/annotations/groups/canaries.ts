@@ -1,13 +1,13 @@
 // A canary is a second Ingress with the same host and path, whose backend gets some of the requests. It has no routes of its
 // own: the pipeline of the stable Ingress chooses between the two backends, so its protections apply to both.
 
-import { literal, type Condition, type Step, type PoolFields } from '#proxy/filters/schemas.ts';
+import { literal, type Condition, type PoolFields } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
 import type { Annotations, Keys } from '../keys.ts';
+import { originOf, type Step, withOrigin } from '../origins.ts';
 import type { Route } from '../route.ts';
 import { cookieDeletion } from './balancing.ts';
 import { parseFlag, regexpProblem } from '../values.ts';
-import { allMarked, marked, markPrefixes } from '../origins.ts';
 
 const details = {
   'canary-by-header': works(),
@@ -19,8 +19,6 @@ const details = {
   'affinity-canary-behavior': works(),
 };
 
-const ofCanary = markPrefixes.canary;
-
 export const canaries: Feature = {
   title: 'Canaries',
   keys: { canary: works(), ...details },
@@ -31,9 +29,12 @@ export const canaries: Feature = {
     const chance = Math.min(1, (keys.count('canary-weight') ?? 0) / total);
     route.canary = {
       steps: [
-        ...allMarked(`${ofCanary}canary-by-header`, headerSteps(keys)),
-        ...allMarked(`${ofCanary}canary-by-cookie`, cookie === undefined ? [] : alwaysOrNever(`\${cookie_${cookie}}`)),
-        marked(`${ofCanary}${chance > 0 ? 'canary-weight' : 'canary'}`, toCanary({ chance })),
+        ...withOrigin(originOf('canary-by-header', 'canary'), headerSteps(keys)),
+        ...withOrigin(
+          originOf('canary-by-cookie', 'canary'),
+          cookie === undefined ? [] : alwaysOrNever(`\${cookie_${cookie}}`),
+        ),
+        { ...toCanary({ chance }), origin: originOf(chance > 0 ? 'canary-weight' : 'canary', 'canary') },
       ],
       sticky: keys.choice('affinity-canary-behavior', ['sticky', 'legacy']) !== 'legacy',
       hasWeight: chance > 0,

@@ -1,13 +1,13 @@
 // CORS as ingress-nginx does it, which differs from CORSAdaptor: all headers are on every response, each OPTIONS request of an
 // allowed origin gets 204, and requests of other origins reach the backend.
 
-import type { Action, Condition } from '#proxy/filters/schemas.ts';
+import type { Condition } from '#proxy/filters/schemas.ts';
 import { maxPatternLength, quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { type Feature, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
+import { type Action, originOf, type Step, withOrigin } from '../origins.ts';
 import { responseHeader } from '../route.ts';
 import { parseList, quoted } from '../values.ts';
-import { allMarked, marked } from '../origins.ts';
 
 const details = {
   'cors-allow-origin': works(),
@@ -32,17 +32,18 @@ export const cors: Feature = {
     if (!isOpen) {
       // Later steps may change the request header.
       actions.unshift({ set: { name: 'cors-origin', value: '$http_origin' } });
-      route.responseHeaders.push(
-        marked('enable-cors', { responseHeader: { name: 'Vary', value: 'Origin', append: true } }),
-      );
+      route.responseHeaders.push({
+        responseHeader: { name: 'Vary', value: 'Origin', append: true },
+        origin: originOf('enable-cors'),
+      });
     }
     for (const when of isOpen ? [[]] : originConditions(keys, origins)) {
       const preflight = [{ value: '$request_method', equals: 'OPTIONS' }, ...when];
-      const steps = [
+      const steps: Step[] = [
         { when, do: actions },
         { when: preflight, do: [{ respond: { status: 204 } }] },
       ];
-      route.steps.push(...allMarked('enable-cors', steps));
+      route.steps.push(...withOrigin(originOf('enable-cors'), steps));
     }
   },
 };

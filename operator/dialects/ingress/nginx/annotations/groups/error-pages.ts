@@ -1,7 +1,8 @@
 // A Service that responds in place of a backend without endpoints, and that renders error pages.
 
-import type { Condition, Step } from '#proxy/filters/schemas.ts';
+import type { Condition } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
+import type { Step } from '../origins.ts';
 import { requestHeader, responseHeader, type Route } from '../route.ts';
 import { parseList } from '../values.ts';
 
@@ -17,7 +18,7 @@ export const errorPages: Feature = {
       keys.matching('default-backend', /^[a-z\d-]{1,63}$/, 'the name of a Service in this namespace') ?? '';
     route.errorCodes =
       keys.parsed('custom-http-errors', parseCodes, 'status codes from 300 to 599, separated by commas') ?? [];
-    if (route.errorCodes.length > 0) route.errorMark = keys.mark('custom-http-errors');
+    if (route.errorCodes.length > 0) route.errorOrigin = keys.origin('custom-http-errors');
     route.interceptsErrors = keys.flag('disable-proxy-intercept-errors') !== true;
     if (route.defaultBackend !== '' || route.errorCodes.length === 0) return;
     const how =

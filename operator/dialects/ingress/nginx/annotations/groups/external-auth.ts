@@ -1,10 +1,11 @@
 // `auth-url` and its companions as a ForwardAuth filter. An Ingress without `auth-url` takes all of them from the
 // `global-auth-*` options instead; the two sets are never mixed.
 
-import { splitAuthUrl, type FieldsOf, type FilterFields } from '#proxy/filters/schemas.ts';
+import { splitAuthUrl, type FieldsOf } from '#proxy/filters/schemas.ts';
 import { withServer } from '../auth-server.ts';
 import { certificateHeaders } from '../client-certificates.ts';
 import type { Keys } from '../keys.ts';
+import type { FilterFields } from '../origins.ts';
 import { isHeaderName, parseList, parseTime, quoted } from '../values.ts';
 import { textWithVariables, unknownVariableIn } from '../variables.ts';
 

@@ -1,13 +1,13 @@
 // Options of the controller's ConfigMap that no annotation corresponds to.
 
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
-import { literal, type Action, type Condition } from '#proxy/filters/schemas.ts';
+import { literal, type Condition } from '#proxy/filters/schemas.ts';
 import type { Feature } from '../feature.ts';
 import type { Keys } from '../keys.ts';
+import type { Action } from '../origins.ts';
 import { requestHeader, responseHeader, type Route } from '../route.ts';
 import { isHeaderName, parseList, quoted, regexpProblem } from '../values.ts';
 import { unknownVariable } from '../variables.ts';
-import { marked } from '../origins.ts';
 
 export const globalOptions: Feature = {
   title: 'Global options',
@@ -34,7 +34,7 @@ export const globalOptions: Feature = {
     for (const target of parseList(keys.text('skip-access-log-urls') ?? '')) {
       route.steps.unshift({
         when: [{ value: '$request_uri', equals: literal(target) }],
-        do: [marked(keys.mark('skip-access-log-urls'), { accessLog: false })],
+        do: [{ accessLog: false, origin: keys.origin('skip-access-log-urls') }],
       });
     }
     // Headers of the Ingress itself take precedence.
@@ -54,7 +54,7 @@ function readBlocked(keys: Keys, route: Route, option: string, value: string): v
     const problem = regexpProblem(matches);
     const when: Condition[] = [{ value, matches }];
     if (problem === '')
-      route.steps.unshift(marked(keys.mark(option), { when, do: [{ respond: { status: 403, reason: option } }] }));
+      route.steps.unshift({ when, do: [{ respond: { status: 403, reason: option } }], origin: keys.origin(option) });
     else keys.setVerdict(option, 'invalid', `has ${quoted(entry)}, which ${problem}; write it in RE2 syntax`, true);
   }
 }
@@ -66,7 +66,7 @@ function headersIn(keys: Keys, option: string, set: (name: string, value: string
       return [];
     }
     const unknown = unknownVariable(value);
-    if (unknown === undefined) return [marked(keys.mark(option), set(name, value.trim()))];
+    if (unknown === undefined) return [{ ...set(name, value.trim()), origin: keys.origin(option) }];
     keys.setVerdict(option, 'invalid', `sets ${name} from \`$${unknown.slice(0, 80)}\`, which does not exist here`);
     // The backend trusts this header, so a client must not be able to supply it.
     return option === 'proxy-set-headers' ? [set(name, '')] : [];

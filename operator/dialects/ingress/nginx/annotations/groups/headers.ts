@@ -1,13 +1,13 @@
 // Request and response headers, including those that ingress-nginx sets by default.
 
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
-import { literal, type Action } from '#proxy/filters/schemas.ts';
+import { literal } from '#proxy/filters/schemas.ts';
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
+import { type Action, originOf } from '../origins.ts';
 import { requestHeader, responseHeader, type Route } from '../route.ts';
 import { isHeaderName, parseList, quoted, regexpProblem } from '../values.ts';
 import { textWithVariables } from '../variables.ts';
-import { marked } from '../origins.ts';
 
 export const headers: Feature = {
   title: 'Headers',
@@ -42,12 +42,13 @@ export const headers: Feature = {
     if (keys.context.isNginxClass) readDefaults(keys, route);
     readBalancer(keys, route);
     const host = textWithVariables(keys, 'upstream-vhost');
-    if (host !== undefined) route.requestHeaders.push(marked('upstream-vhost', requestHeader('Host', host)));
+    if (host !== undefined)
+      route.requestHeaders.push({ ...requestHeader('Host', host), origin: originOf('upstream-vhost') });
     // Stored Ingresses of our own class may name a ConfigMap that does not exist. They are served without the headers.
     const custom = keys.entries('custom-headers', 'ConfigMap', { optional: !keys.context.isNginxClass });
     for (const [name, value] of Object.entries(custom ?? {})) {
       if (isHeaderName(name))
-        route.responseHeaders.push(marked('custom-headers', responseHeader(name, literal(value))));
+        route.responseHeaders.push({ ...responseHeader(name, literal(value)), origin: originOf('custom-headers') });
       else
         keys.setVerdict(
           'custom-headers',
@@ -85,7 +86,9 @@ function readDefaults(keys: Keys, route: Route): void {
   if (keys.flag('proxy-add-original-uri-header') === true)
     route.requestHeaders.push(requestHeader('X-Original-URI', '$request_uri'));
   const hidden = parseList(keys.text('hide-headers') ?? '').filter(isHeaderName);
-  route.backendHeaders.push(...hidden.map((name) => marked(keys.mark('hide-headers'), responseHeader(name, ''))));
+  route.backendHeaders.push(
+    ...hidden.map((name) => ({ ...responseHeader(name, ''), origin: keys.origin('hide-headers') })),
+  );
   if (keys.flag('allow-backend-server-header') !== true) route.responseHeaders.push(responseHeader('Server', ''));
   if (keys.flag('hsts') === false) return;
   const policy = [`max-age=${keys.count('hsts-max-age') ?? 31_536_000}`];
@@ -122,7 +125,7 @@ function readRedirect(keys: Keys, route: Route): void {
 
 function addReplacement(keys: Keys, key: string, route: Route, action: Action): void {
   const problem = regexpProblem(action.replaceInResponseHeader?.matches ?? '');
-  if (problem === '') route.backendHeaders.push(marked(keys.mark(key), action));
+  if (problem === '') route.backendHeaders.push({ ...action, origin: keys.origin(key) });
   else keys.setVerdict(key, 'unsupported', `the expression ${problem}; write it in RE2 syntax`);
 }
 

@@ -1,10 +1,10 @@
 // Limits for each client address. As in ingress-nginx, each proxy counts separately, across all paths of the Ingress.
 
-import type { FieldsOf, FilterFields } from '#proxy/filters/schemas.ts';
+import type { FieldsOf } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
+import { type FilterFields, originOf } from '../origins.ts';
 import type { Route } from '../route.ts';
-import { marked } from '../origins.ts';
 
 const protects = { protects: true } as const;
 const bandwidth = works('', { ...protects, global: true });
@@ -35,7 +35,7 @@ export const limits: Feature = {
         urls: [{ url: { prefix: '/' } }],
         policies: [{ name, limitBy: { clientAddress: true }, timeoutDuration: '0s', ...policy }],
       };
-      route.limits.push(marked(name, limiter));
+      route.limits.push({ ...limiter, origin: originOf(name) });
     };
     const multiplier = keys.count('limit-burst-multiplier') ?? 5;
     for (const [key, limitRefreshPeriod] of Object.entries({ 'limit-rps': '1s', 'limit-rpm': '1m' })) {
@@ -60,9 +60,13 @@ function readBandwidth(keys: Keys, route: Route): void {
   const bytesPerSecond = (keys.integer('limit-rate') ?? 0) * 1024;
   const after = (keys.count('limit-rate-after') ?? 0) * 1024;
   if (bytesPerSecond > 0)
-    route.beforeProxy.push(
-      marked(keys.mark('limit-rate'), { name: 'limit-rate', kind: 'BandwidthLimiter', bytesPerSecond, after }),
-    );
+    route.beforeProxy.push({
+      name: 'limit-rate',
+      kind: 'BandwidthLimiter',
+      bytesPerSecond,
+      after,
+      origin: keys.origin('limit-rate'),
+    });
 }
 
 /** Makes all pipelines of the Ingress share the budget of a limit. */

@@ -1,7 +1,7 @@
 import type { PathTracing } from '#proxy/common/contract/units/tracing.ts';
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
-import { marked } from '../origins.ts';
+import { originOf } from '../origins.ts';
 
 export const observability: Feature = {
   title: 'Logs and traces',
@@ -14,7 +14,7 @@ export const observability: Feature = {
   },
   read(keys, route) {
     if (keys.flag('enable-access-log') === false)
-      route.steps.unshift(marked('enable-access-log', { do: [{ accessLog: false }] }));
+      route.steps.unshift({ do: [{ accessLog: false }], origin: originOf('enable-access-log') });
     const tracing = readTracing(keys);
     if (Object.keys(tracing).length > 0) route.tracing = tracing;
   },

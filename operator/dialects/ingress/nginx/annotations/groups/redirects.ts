@@ -2,10 +2,10 @@
 
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
+import { originOf } from '../origins.ts';
 import { requestHeader, type Route } from '../route.ts';
 import { parseList, quoted } from '../values.ts';
 import { textWithVariables } from '../variables.ts';
-import { marked } from '../origins.ts';
 
 export const redirects: Feature = {
   title: 'Rewrites and redirects',
@@ -42,7 +42,7 @@ function readRewrite(keys: Keys, route: Route): void {
   route.rewriteTarget = target;
   const prefix = textWithVariables(keys, 'x-forwarded-prefix');
   if (prefix !== undefined)
-    route.forwardedPrefix = marked('x-forwarded-prefix', requestHeader('X-Forwarded-Prefix', prefix));
+    route.forwardedPrefix = { ...requestHeader('X-Forwarded-Prefix', prefix), origin: originOf('x-forwarded-prefix') };
 }
 
 function readHttps(keys: Keys, route: Route): void {
@@ -64,7 +64,10 @@ function readRedirect(keys: Keys, route: Route): void {
   const last = temporal ? 307 : 308;
   const code = keys.matching(`${key}-code`, temporal ? /^30[0-7]$/ : /^30[0-8]$/, `a status from 300 to ${last}`);
   const relative = keys.flag('relative-redirects') === true ? { relative: true } : {};
-  route.redirect = marked(key, { respond: { status: Number(code ?? (temporal ? 302 : 301)), location, ...relative } });
+  route.redirect = {
+    respond: { status: Number(code ?? (temporal ? 302 : 301)), location, ...relative },
+    origin: originOf(key),
+  };
 }
 
 const hostName = /^(\*\.)?[a-z\d]([a-z\d.-]{0,250}[a-z\d])?$/;
@@ -76,13 +79,13 @@ function readHost(keys: Keys, route: Route): void {
   if (root !== undefined) {
     route.serverSteps.push({
       when: [{ value: '$uri', equals: '/' }],
-      do: [marked(keys.mark('app-root'), { respond: { status: 302, location: root } })],
+      do: [{ respond: { status: 302, location: root }, origin: keys.origin('app-root') }],
     });
     route.hostSettings.push({ keys: ['app-root'], protects: false });
   }
   if (keys.flag('from-to-www-redirect') === true) {
     route.wwwRedirect = 308;
-    route.wwwMark = keys.mark('from-to-www-redirect');
+    route.wwwOrigin = keys.origin('from-to-www-redirect');
     route.hostSettings.push({ keys: ['from-to-www-redirect'], protects: false });
   }
   const names = parseList((keys.text('server-alias') ?? '').toLowerCase().replaceAll(/\s/g, ','));

@@ -1,12 +1,13 @@
 // Snippets of nginx configuration. They are parsed and translated in ../snippets, never pasted anywhere.
 
 import { type Feature, unsupported, works } from '../feature.ts';
+import { globalSource } from '../keys.ts';
 import type { Route } from '../route.ts';
 import { externalAuth } from '#operator/dialects/ingress/nginx/snippets/authentication.ts';
 import { compileSnippets } from '#operator/dialects/ingress/nginx/snippets/compile.ts';
 import { noOpDirectives } from '#operator/dialects/ingress/nginx/snippets/directives.ts';
 import { allDirectives, type Directive, parseSnippet } from '#operator/dialects/ingress/nginx/snippets/parser.ts';
-import { globalSource, Reader } from '#operator/dialects/ingress/nginx/snippets/reader.ts';
+import { Reader } from '#operator/dialects/ingress/nginx/snippets/reader.ts';
 import { isInheritable, refusalsOf } from '#operator/dialects/ingress/nginx/snippets/refusals.ts';
 
 const snippet = works('', { protects: true });

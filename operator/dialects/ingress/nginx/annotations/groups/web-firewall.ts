@@ -2,13 +2,12 @@
 // configuration of ingress-nginx is detection-only, so an Ingress is then served if its rules are certain to block nothing
 // there.
 
-import type { FilterFields } from '#proxy/filters/schemas.ts';
 import { canRefuse, readCustomRules, splitDirectives } from '#proxy/filters/schemas.ts';
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
+import type { FilterFields } from '../origins.ts';
 import type { Route } from '../route.ts';
 import { parseFlag } from '../values.ts';
-import { marked } from '../origins.ts';
 
 const remedy = 'the web application firewall is off; set `waf.enabled: true` in the values of the chart';
 const traits = { protects: true, global: true } as const;
@@ -83,7 +82,7 @@ function addFirewall(keys: Keys, route: Route, { hasCoreRules, key }: { hasCoreR
     customRules,
     ...(!rules.settings.has('secrequestbodylimit') && { maxBodySize }),
   };
-  (blocks ? route.entrance : route.observers).push(marked(keys.mark(key), firewall));
+  (blocks ? route.entrance : route.observers).push({ ...firewall, origin: keys.origin(key) });
 }
 
 /** The snippet of an Ingress adds to that of the controller's ConfigMap, and its `SecRuleEngine` takes precedence. */
