@@ -13,6 +13,8 @@ export class NamespaceQueue<T extends { readonly namespace: string }> {
   private readonly work: (item: T) => Promise<void>;
   /** By namespace, in the order of their turns. */
   private readonly waiting = new Map<string, Set<T>>();
+  /** The items of each namespace that go before its others. They are in `waiting` too. */
+  private readonly urgent = new Map<string, Set<T>>();
   /** The namespace of each piece of work that is running. */
   readonly running = new Map<Promise<void>, string>();
 
@@ -27,22 +29,29 @@ export class NamespaceQueue<T extends { readonly namespace: string }> {
     this.next();
   }
 
+  /** Moves a waiting item ahead of the others of its namespace. */
+  hurry(item: T): void {
+    if (this.waiting.get(item.namespace)?.has(item) === true)
+      getOrInsert(this.urgent, item.namespace, () => new Set()).add(item);
+  }
+
   /** Work that has begun continues. */
   delete(item: T): void {
-    const items = this.waiting.get(item.namespace);
-    if (items?.delete(item) === true && items.size === 0) this.waiting.delete(item.namespace);
+    for (const lists of [this.waiting, this.urgent]) {
+      const items = lists.get(item.namespace);
+      if (items?.delete(item) === true && items.size === 0) lists.delete(item.namespace);
+    }
   }
 
   private next(): void {
     // The loop also visits the namespaces that it moves to the end.
     for (const [namespace, items] of this.waiting) {
       if (this.running.size >= this.places.total) return;
-      const [item] = items;
+      const [item] = this.urgent.get(namespace) ?? items;
       const taken = [...this.running.values()].filter((each) => each === namespace).length;
       if (item === undefined || taken >= this.places.perNamespace) continue;
-      items.delete(item);
-      this.waiting.delete(namespace);
-      if (items.size > 0) this.waiting.set(namespace, items);
+      this.delete(item);
+      if (this.waiting.delete(namespace)) this.waiting.set(namespace, items);
       const running = this.work(item).finally(() => {
         this.running.delete(running);
         this.next();

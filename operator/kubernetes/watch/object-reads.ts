@@ -61,6 +61,12 @@ export class ObjectReads implements Disposable {
     this.firstAttempts.add(read);
   }
 
+  /** Lets a queued read go before the others of its namespace. */
+  hurry(key: string): void {
+    const read = this.reads.get(key);
+    if (read !== undefined) for (const queue of [this.firstAttempts, this.retries]) queue.hurry(read);
+  }
+
   /** The result of a running read is discarded. */
   cancel(key: string): void {
     const read = this.reads.get(key);

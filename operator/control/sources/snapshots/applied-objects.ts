@@ -4,7 +4,7 @@
 import { ManyMap } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import type { RawObject } from '#operator/resources/object.ts';
+import { parseKey, type RawObject } from '#operator/resources/object.ts';
 
 interface Referrer {
   readonly object: RawObject;
@@ -17,6 +17,8 @@ export class AppliedObjects {
   private readonly kinds: Kinds;
   private readonly isOutdated: (key: string) => boolean;
   private readonly referrers = new Map<string, Referrer>();
+  /** The keys of all Ingresses and other routes, also of those without references. */
+  private readonly routes = new Set<string>();
   /** The keys of the referrers, by the key of the Secret or ConfigMap. */
   readonly users = new ManyMap();
 
@@ -29,8 +31,14 @@ export class AppliedObjects {
     return this.referrers.get(key)?.references ?? [];
   }
 
+  isNewRoute(key: string): boolean {
+    return this.kinds.get(parseKey(key).kind)?.explain?.sharesHosts === true && !this.routes.has(key);
+  }
+
   /** Records a version, or a deletion for null. Call stored() once the contents of its references are decided. */
   set(key: string, object: RawObject | null, references: readonly string[]): void {
+    if (object === null) this.routes.delete(key);
+    else if (this.isNewRoute(key)) this.routes.add(key);
     const before = this.referrers.get(key);
     for (const reference of before?.references ?? []) this.users.remove(reference, key);
     for (const reference of references) this.users.add(reference, key);

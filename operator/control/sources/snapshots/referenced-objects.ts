@@ -120,6 +120,10 @@ export class ReferencedObjects implements Disposable {
     else this.reads.want(key);
   }
 
+  hurry(key: string): void {
+    this.reads.hurry(key);
+  }
+
   /** Forgets a version that a later one has replaced. */
   drop(key: string, version: Version): void {
     const entry = this.entries.get(key);

@@ -78,6 +78,17 @@ describe('a snapshot', () => {
     expect(await after(2_500)).toEqual(['hanging unread, tenant', 'new one, -key, app']);
   });
 
+  it('reads the Secrets of edits before those of a thousand new Ingresses', async () => {
+    const ingress = (name: string, ...tls: object[]) =>
+      rawObject('Ingress', name, { ingressClassName: 'easegress', tls });
+    const { cluster, after } = await started(ingress('shop'));
+    cluster.readMs = () => 200;
+    for (let n = 0; n < 1_000; n++) cluster.put(secret(`tls-${n}`), ingress(`site-${n}`, { secretName: `tls-${n}` }));
+    cluster.put(secret('new'), pipeline('renamed', 'new'), secret('shop'), ingress('shop', { secretName: 'shop' }));
+    const applied = (await after(3_200)).join(', ').split(', ');
+    expect(applied).toEqual(expect.arrayContaining(['tls-999 unread', 'new one', 'shop one']));
+  });
+
   it('keeps its own version of a Secret that has changed again', async () => {
     const { cluster, after } = await started();
     cluster.readMs = (key) => (key.endsWith('slow') ? 2_000 : 0);

@@ -198,6 +198,7 @@ export class Snapshots implements AsyncDisposable {
     this.isOvertaken = false;
     this.policies.take([...Array.from(changes.values(), ({ event }) => event), ...this.findInputs(prepared)]);
     if (this.phase !== 'synced' || (this.awaited.size === 0 && !this.policies.isBusy)) return;
+    this.hurry(prepared);
     // Merged changes get the whole wait only while the oldest change allows it, or a tenant could extend it for ever.
     const waitMs = Math.min(maxWaitMs, prepared.since + 2 * maxWaitMs - clock.now());
     this.cancelDeadline?.();
@@ -219,6 +220,17 @@ export class Snapshots implements AsyncDisposable {
       if (version?.isOverdue === false) this.awaited.set(key, version);
       return [];
     });
+  }
+
+  /**
+   * A late input fails no request if only a new route needs it, or if former content serves meanwhile. All other reads go
+   * first, so that they are not stuck behind the certificates of a thousand Ingresses.
+   */
+  private hurry({ changes }: Snapshot): void {
+    for (const [key, { references }] of changes) {
+      if (references.length === 0 || this.objects.isNewRoute(key)) continue;
+      for (const reference of references) this.referenced.hurry(reference);
+    }
   }
 
   private apply(): void {
