@@ -3,7 +3,6 @@
 import { parseExactly } from '#proxy/common/primitives/exact-json.ts';
 import { listOf } from '#proxy/common/primitives/mapping.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import { wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
@@ -11,7 +10,13 @@ import { defineFilter, type FilterScope, type RequestContext } from '#proxy/pipe
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
-import { answerFailedCall, inheritCaching, jsonTextOf, statusAfter } from '#proxy/toolkit/steps/combining.ts';
+import {
+  answerFailedCall,
+  inheritCaching,
+  jsonProblemOf,
+  jsonTextOf,
+  statusAfter,
+} from '#proxy/toolkit/steps/combining.ts';
 import { type FailedBranch, failedBranchesSlot, skippedNamespacesSlot } from '#proxy/pipeline/workflow-slots.ts';
 import { jsonMergerSchema, type PartSpec } from './schema.ts';
 import { compileShape, insertedInto, isObject, merged } from './values.ts';
@@ -45,6 +50,7 @@ interface Received {
  */
 type Reading = Received | Failure | null;
 
+const tooManyValues = new Error('the JSON needs too much memory');
 const late = new ProxyError('UpstreamTimeout', 'the body took too long');
 
 export const jsonMerger = defineFilter({
@@ -155,15 +161,14 @@ function withPart(result: unknown, value: unknown, { key, into }: Part): unknown
 /** The reshaped value, or a Failure. `room` is the memory that the remaining parts may take. */
 function valueOf({ headers, data }: Received, { shape }: Part, room: { bytes: number }): unknown {
   try {
-    const text = jsonTextOf(headers, data);
-    const size = jsonSize(text);
-    if (size > room.bytes) return new Failure('sent too many values');
-    room.bytes -= size;
-    const value = shape(parseExactly(text));
+    const reserve = (size: number): void => {
+      if (size > room.bytes) throw tooManyValues;
+      room.bytes -= size;
+    };
+    const value = shape(parseExactly(jsonTextOf(headers, data), reserve));
     return value === undefined ? new Failure('sent other fields than expected') : value;
-  } catch {
-    // Decoding and parsing throw various errors for a body that is damaged, too large or too deep.
-    return new Failure('sent no valid JSON');
+  } catch (error) {
+    return new Failure(`sent ${error === tooManyValues ? 'too many values' : jsonProblemOf(error)}`);
   }
 }
 

@@ -1,6 +1,8 @@
 // Rules for a response that is made from the responses of several calls. Steps and JSONMerger share them, so that a client
 // gets the same answer whether the calls ran in sequence or in parallel.
 
+import { maxJsonDepth } from '#proxy/common/primitives/exact-json.ts';
+import { LimitFault } from '#proxy/toolkit/template/errors.ts';
 import { isIdentityName } from '#proxy/common/primitives/text/credential-names.ts';
 import { rejectWithProblem } from '#proxy/pipeline/answers.ts';
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
@@ -25,6 +27,12 @@ export function answerFailedCall(ctx: RequestContext, namespace: string, error: 
 /** The decompressed text of a JSON body, without a byte order mark. Throws if the body is damaged or too large. */
 export function jsonTextOf(headers: HeaderList, body: Buffer): string {
   return documentText(headers, decodedBody(headers, body)).replace(/^\uFEFF/, '');
+}
+
+/** Names what a server has sent, for an error from decompressing or parsing its body. */
+export function jsonProblemOf(error: unknown): string {
+  if (error instanceof LimitFault) return 'a body that is larger than 4 MiB when decompressed';
+  return error instanceof RangeError ? `JSON that is nested more than ${maxJsonDepth} levels deep` : 'no valid JSON';
 }
 
 /**

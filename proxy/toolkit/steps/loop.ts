@@ -16,7 +16,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type HeldBytes, holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 import { type CallOutcome, type Cancel, failedCall, readFailure } from './call.ts';
-import { inheritCaching, jsonTextOf } from './combining.ts';
+import { inheritCaching, jsonProblemOf, jsonTextOf } from './combining.ts';
 
 export interface LoopParts {
   readonly count: number;
@@ -113,9 +113,8 @@ export class Loop {
       text = jsonTextOf(response.headers, data).trim() || 'null';
       if (jsonSize(text) > maxBuiltBytes(new Map([[response, data]]))) return unusable(response, 'too many values');
       JSON.parse(text);
-    } catch {
-      // Decompressing and parsing each throw an error of their own.
-      return unusable(response, 'no valid JSON');
+    } catch (error) {
+      return unusable(response, jsonProblemOf(error));
     }
     return this.addText(index, text);
   }

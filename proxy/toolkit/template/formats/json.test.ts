@@ -3,7 +3,7 @@ import { fc } from '#test/support/property.ts';
 import { templateHost } from '#test/support/harness/template-host.ts';
 import { bytesOfText, textOfBytes } from '../bytes.ts';
 import { Fault } from '../errors.ts';
-import { parseJsonBody } from './json.ts';
+import { jsonString, parseJsonBody, toJson } from './json.ts';
 import { beginRun } from '../limits.ts';
 import { JsonNumber } from '../values.ts';
 
@@ -50,6 +50,34 @@ describe('a JSON body', () => {
       { numRuns: 3000 },
     );
   });
+});
+
+it('escapes as Go does', () => {
+  beginRun(templateHost);
+  expect(jsonString('"\\\b\0\x7f<&\u2028😀\udc80\\ud800', true)).toBe(
+    '"\\"\\\\\\b\\u0000\x7f\\u003c\\u0026\\u2028😀\\ufffd\\\\ud800"',
+  );
+});
+
+it('sorts the keys of each object, whatever the keys of its neighbours', async () => {
+  const sorted = (_: string, value: unknown): unknown =>
+    value?.constructor === Object
+      ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => a.localeCompare(b)))
+      : value;
+  const { value } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 3 },
+      fc.boolean(),
+      fc.array(tie('value')),
+      fc.dictionary(fc.constantFrom('a', 'b', 'c'), tie('value'), { noNullPrototype: true }),
+    ),
+  }));
+  await fc.assert(
+    fc.property(value, fc.constantFrom('', '  '), (data, indent) => {
+      beginRun(templateHost);
+      expect(toJson(data, { escapesHtml: true, indent })).toBe(JSON.stringify(data, sorted, indent));
+    }),
+  );
 });
 
 it('preserves bytes that are not UTF-8 as text, next to characters of any length', async () => {

@@ -1,9 +1,10 @@
 // Reads and writes JSON like Go's encoding/json: keys are sorted, and `<`, `>` and `&` are escaped by default.
 
+import { type NumberReading, parseWithDigits } from '#proxy/common/primitives/exact-json.ts';
 import { jsonSize, shortNumber } from '#proxy/common/primitives/schema/json-size.ts';
 import { Fault } from '../errors.ts';
 import { maxDepth, maxText, replaceEach, spend, spendMemory, spendText } from '../limits.ts';
-import { GoObject, Int, JsonNumber, sortedEntries, typeOf } from '../values.ts';
+import { compareTexts, type Dict, GoMap, GoObject, Int, JsonNumber, typeOf } from '../values.ts';
 
 export interface JsonStyle {
   readonly escapesHtml: boolean;
@@ -15,9 +16,13 @@ export const compactJson: JsonStyle = { escapesHtml: true, indent: '' };
 
 /** Throws Fault for values that JSON cannot represent. */
 export function toJson(value: unknown, style: JsonStyle = compactJson): string {
-  const text = write(value, style, 0);
-  spendText(text.length);
-  return text;
+  try {
+    const text = write(value, style, 0);
+    spendText(text.length);
+    return text;
+  } finally {
+    layouts = [];
+  }
 }
 
 function write(value: unknown, style: JsonStyle, depth: number): string {
@@ -51,125 +56,101 @@ function writeObject(value: object, style: JsonStyle, depth: number): string {
     return jsonString(text, style.escapesHtml);
   }
   if (depth >= maxDepth) throw new Fault(`maps and lists are nested more than ${maxDepth} levels deep`);
+  const line = style.indent === '' ? '' : `\n${style.indent.repeat(depth + 1)}`;
+  const lastLine = line === '' ? '' : line.slice(0, -style.indent.length);
+  let text = '';
   if (Array.isArray(value)) {
-    return join(value, { brackets: '[]', indent: style.indent, depth }, (item) => write(item, style, depth + 1));
+    for (const item of value) text = bounded(text + (text === '' ? '[' : ',') + line + write(item, style, depth + 1));
+    return text === '' ? '[]' : `${text + lastLine}]`;
   }
-  const colon = style.indent === '' ? ':' : ': ';
-  const entries = sortedEntries(value);
-  return join(entries, { brackets: '{}', indent: style.indent, depth }, ([key, member]) => {
-    return jsonString(key, style.escapesHtml) + colon + write(member, style, depth + 1);
-  });
-}
-
-interface Around {
-  readonly brackets: '[]' | '{}';
-  readonly indent: string;
-  readonly depth: number;
-}
-
-function join<T>(items: readonly T[], { brackets, indent, depth }: Around, print: (item: T) => string): string {
-  if (items.length === 0) return brackets;
-  const line = indent === '' ? '' : `\n${indent.repeat(depth + 1)}`;
-  let text = brackets.charAt(0);
-  for (const [i, item] of items.entries()) {
-    text += (i > 0 ? ',' : '') + line + print(item);
-    // Values that contain the same list many times grow exponentially.
-    if (text.length > maxText) spendText(text.length);
+  const members = (value instanceof GoMap ? Object.fromEntries(value.entries) : value) as Dict;
+  const { sorted, labels } = layoutOf(Object.keys(members), style, depth);
+  for (let i = 0; i < sorted.length; i++) {
+    text = bounded(text + (labels[i] as string) + write(members[sorted[i] as string], style, depth + 1));
   }
-  return text + (indent === '' ? '' : `\n${indent.repeat(depth)}`) + brackets.charAt(1);
+  return text === '' ? '{}' : `${text + lastLine}}`;
 }
 
-const special: Readonly<Record<string, string>> = {
-  '"': '\\"',
-  '\\': '\\\\',
-  '\b': '\\b',
-  '\f': '\\f',
-  '\n': '\\n',
-  '\r': '\\r',
-  '\t': '\\t',
-};
-/* oxlint-disable no-control-regex -- JSON escapes them */
-const always = /["\\\0-\x1f\u2028\u2029\ud800-\udfff]/gu;
-const withHtml = /["\\\0-\x1f\u2028\u2029\ud800-\udfff<>&]/gu;
-/* oxlint-enable no-control-regex */
+/** Values that contain the same list many times grow exponentially. */
+function bounded(text: string): string {
+  if (text.length > maxText) spendText(text.length);
+  return text;
+}
+
+interface Layout {
+  readonly keys: readonly string[];
+  readonly sorted: readonly string[];
+  /** What precedes the value of each key in `sorted`. */
+  readonly labels: readonly string[];
+}
+
+/** The latest layouts at each depth, during one call of toJson(). The items of a list mostly have the same keys. */
+let layouts: Layout[][] = [];
+const layoutsPerDepth = 8;
+
+function layoutOf(keys: readonly string[], { escapesHtml, indent }: JsonStyle, depth: number): Layout {
+  const recent = (layouts[depth] ??= []);
+  for (const layout of recent) {
+    if (layout.keys.length === keys.length && layout.keys.every((key, i) => key === keys[i])) return layout;
+  }
+  const [line, colon] = indent === '' ? ['', ':'] : [`\n${indent.repeat(depth + 1)}`, ': '];
+  const sorted = keys.toSorted(compareTexts);
+  const labels = sorted.map((key, i) => [i === 0 ? '{' : ',', line, jsonString(key, escapesHtml), colon].join(''));
+  const layout = { keys, sorted, labels };
+  if (recent.unshift(layout) > layoutsPerDepth) recent.pop();
+  return layout;
+}
+
+// oxlint-disable-next-line no-control-regex -- JSON escapes them
+const mayNeedEscape = /["\\\0-\x1f<>&\u2028\u2029\ud800-\udfff]/;
+/** What Go escapes and JSON.stringify() does not. */
+const always = /[\u2028\u2029]/g;
+const withHtml = /[\u2028\u2029<>&]/g;
 
 export function jsonString(text: string, escapesHtml: boolean): string {
-  return `"${replaceEach(text, escapesHtml ? withHtml : always, escapeCharacter)}"`;
+  if (!mayNeedEscape.test(text)) return `"${text}"`;
+  const quoted = text.isWellFormed() ? JSON.stringify(text) : withInvalidBytes(text);
+  return replaceEach(
+    quoted,
+    escapesHtml ? withHtml : always,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }
 
-function escapeCharacter(character: string): string {
-  const code = character.charCodeAt(0);
-  // A byte that was not valid UTF-8, see bytes.ts.
-  if (code >= 0xd800 && code <= 0xdfff) return '\\ufffd';
-  return special[character] ?? `\\u${code.toString(16).padStart(4, '0')}`;
+/** Lone surrogates are bytes that were not valid UTF-8, see bytes.ts. */
+function withInvalidBytes(text: string): string {
+  return replaceEach(JSON.stringify(text), /\\(?:\\|ud[89a-f]..)/g, (escape) =>
+    escape === '\\\\' ? escape : '\\ufffd',
+  );
 }
 
 /** Numbers become float64. Throws Fault. */
 export function parseJson(text: string): unknown {
-  spendParsing(text);
-  return parsed(text);
-}
-
-const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
-const shortNumbers = Array.from({ length: 10 ** shortNumber }, (_, value) => new JsonNumber(String(value)));
-
-/**
- * Numbers keep their digits, like Go's json.Number. A reviver could read the digits, but makes parsing ten times
- * slower. Instead, each number that might not print as written is replaced by its negated position in a list.
- */
-export function parseJsonBody(text: string): unknown {
-  spendParsing(text);
-  const written: JsonNumber[] = [];
-  const pieces: (string | number)[] = [];
-  let copied = 0;
-  jsonSize(text, (start, end) => {
-    if (isPlainInteger(text, start, end)) return;
-    const digits = text.slice(start, end);
-    if (!jsonNumber.test(digits)) throw new Fault(notJson);
-    pieces.push(text.slice(copied, start), -written.push(new JsonNumber(digits)));
-    copied = end;
-  });
-  const root = [parsed(pieces.join('') + text.slice(copied))];
-  replaceNumbers(root, (value) =>
-    value < 0 ? written[-value - 1] : (shortNumbers[value] ?? new JsonNumber(String(value))),
-  );
-  return root[0];
-}
-
-/** Up to 15 digits, which a double holds exactly. */
-function isPlainInteger(text: string, start: number, end: number): boolean {
-  for (let at = start; at < end; at++) if (text.charCodeAt(at) < 0x30 || text.charCodeAt(at) > 0x39) return false;
-  return end - start <= 15;
-}
-
-/** Iterative, because the sender controls the nesting depth. */
-function replaceNumbers(root: unknown[], replacement: (value: number) => unknown): void {
-  type Members = Record<string | number, unknown>;
-  const open: object[] = [root];
-  const visit = (parent: object, key: string | number): void => {
-    const value = (parent as Members)[key];
-    // The key already exists, so `__proto__` is an ordinary key here.
-    if (typeof value === 'number') (parent as Members)[key] = replacement(value);
-    else if (typeof value === 'object' && value !== null) open.push(value);
-  };
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
-    if (Array.isArray(next)) for (let i = 0; i < next.length; i++) visit(next, i);
-    else for (const key of Object.keys(next)) visit(next, key);
-  }
-}
-
-const notJson = 'the string is not valid JSON';
-
-function spendParsing(text: string): void {
   spendText(text.length);
   spendMemory(jsonSize(text));
+  return parsed(() => JSON.parse(text));
 }
 
-function parsed(text: string): unknown {
+const shortNumbers = Array.from({ length: 10 ** shortNumber }, (_, value) => new JsonNumber(String(value)));
+const asJsonNumbers: NumberReading = {
+  fromDigits: (digits) => new JsonNumber(digits),
+  fromDouble: (value) =>
+    (Number.isInteger(value) && value >= 0 && value < shortNumbers.length && shortNumbers[value]) ||
+    new JsonNumber(String(value)),
+  onSize: spendMemory,
+};
+
+/** Numbers keep their digits, like Go's json.Number. Throws Fault. */
+export function parseJsonBody(text: string): unknown {
+  spendText(text.length);
+  return parsed(() => parseWithDigits(text, asJsonNumbers));
+}
+
+function parsed(parse: () => unknown): unknown {
   try {
-    return JSON.parse(text);
+    return parse();
   } catch (error) {
-    if (error instanceof SyntaxError) throw new Fault(notJson);
+    if (error instanceof SyntaxError) throw new Fault('the string is not valid JSON');
     throw error;
   }
 }

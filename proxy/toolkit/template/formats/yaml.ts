@@ -16,10 +16,12 @@ import {
   mergeTag,
   nullCoreTag,
   parseEvents,
+  YAMLException,
 } from 'js-yaml';
 import { readInt } from '../constants.ts';
-import { Fault } from '../errors.ts';
+import { Fault, LimitFault } from '../errors.ts';
 import { maxDepth, spendMemory } from '../limits.ts';
+import { parseAroundJson } from './yaml-json.ts';
 import { type Inserted, placeValues } from './yaml-places.ts';
 
 const maxAliases = 1000;
@@ -68,6 +70,11 @@ export interface YamlOptions {
 
 /** Returns the first document, or null. Throws Fault. */
 export function parseYaml(text: string, { asTexts = false, inserted = [] }: YamlOptions = {}): unknown {
+  const parse = (source: string, values: readonly Inserted[]): unknown => parseDocument(source, values, asTexts);
+  return parseAroundJson(text, { inserted, asTexts }, parse) ?? parse(text, inserted);
+}
+
+function parseDocument(text: string, inserted: readonly Inserted[], asTexts: boolean): unknown {
   if (inserted.length > 0) spendMatches(text, piece, pieceBytes);
   const { text: source, free } = inserted.length === 0 ? { text, free: [] } : placeValues(text, inserted);
   let documents: unknown[];
@@ -77,10 +84,30 @@ export function parseYaml(text: string, { asTexts = false, inserted = [] }: Yaml
     documents = constructFromEvents(events, { source, schema: asTexts ? texts : typed, maxAliases });
   } catch (error) {
     if (error instanceof Fault) throw error;
+    if (error instanceof YAMLException && error.reason.includes('maxDepth'))
+      throw new LimitFault(`the YAML is nested more than ${maxDepth} levels deep`);
+    if (error instanceof YAMLException && error.reason.includes('maxAliases'))
+      throw new LimitFault(`the YAML has more than ${maxAliases} aliases`);
     // The parser may throw anything. Its message quotes the text, which may contain secrets.
     throw new Fault(`invalid YAML${lineOf(error)}`);
   }
+  if (source.includes('*')) spendAliases(documents[0], new Map());
   return documents[0] ?? null;
+}
+
+/** Charges each alias of a map or list like a copy, because whatever prints or walks it has that work. Returns the bytes. */
+function spendAliases(value: unknown, sizes: Map<object, number>): number {
+  if (typeof value !== 'object' || value === null) return nodeBytes + (typeof value === 'string' ? value.length : 0);
+  const known = sizes.get(value);
+  if (known !== undefined) {
+    spendMemory(known);
+    return known;
+  }
+  // An alias inside its own anchor never ends.
+  sizes.set(value, Number.POSITIVE_INFINITY);
+  const size = Object.values(value).reduce((sum: number, member) => sum + spendAliases(member, sizes), nodeBytes);
+  sizes.set(value, size);
+  return size;
 }
 
 /** The parser's events, within the limit of withMemory(). Throws LimitFault, or whatever the parser throws. */

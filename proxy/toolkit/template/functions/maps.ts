@@ -6,6 +6,7 @@ import { type Dict, hasMember, isDict, setMember, sortedEntries, typeOf, typedLi
 import { func, variadic, type Functions } from './define.ts';
 import { toText } from './text.ts';
 import { Replay } from '../replay.ts';
+import { forgetParses } from '../shared-parses.ts';
 
 export const mapFunctions: Functions = {
   dict: variadic([], 'any', (...pairs) => {
@@ -47,6 +48,7 @@ export const mapFunctions: Functions = {
 
 function change(map: Dict, key: string, value: unknown): void {
   Replay.beforeChange(map, key);
+  forgetParses();
   setMember(map, key, value);
 }
 

@@ -18,6 +18,7 @@ import { Fault, LimitFault } from '../errors.ts';
 import { escapeQuery } from '../functions/builtin.ts';
 import { unescapeQuery } from '../functions/encoding.ts';
 import { parseJsonBody } from '../formats/json.ts';
+import { sharedParse } from '../shared-parses.ts';
 import { GoMap, GoObject, type Member, int64, typedList } from '../values.ts';
 import { parseYaml } from '../formats/yaml.ts';
 import { decodedBody, documentText } from './decoded-body.ts';
@@ -284,17 +285,21 @@ abstract class MessageObject extends GoObject {
   }
 
   get text(): string {
-    return this.once(textOfBytes, textOfBytes);
+    return this.once(textOfBytes, () => this.read(textOfBytes));
   }
 
   /** Parses the body once, so a template sees its own changes to the result, as in Easegress. */
   parse(parser: (text: string) => unknown): unknown {
-    return this.once(parser, (body) => parser(documentText(this.headers, body)));
+    const { headers, content } = this;
+    const parse = (): unknown => this.read((body) => parser(documentText(headers, body)));
+    return this.once(parser, () =>
+      content === null ? parse() : sharedParse({ parser, headers, body: content }, parse),
+    );
   }
 
-  private once<T>(key: unknown, parser: (body: Buffer) => T): T {
+  private once<T>(key: unknown, compute: () => T): T {
     const results = (this.results ??= new Map());
-    if (!results.has(key)) results.set(key, this.read(parser));
+    if (!results.has(key)) results.set(key, compute());
     return results.get(key) as T;
   }
 

@@ -17,6 +17,7 @@ import { TemplateData } from './template-data.ts';
 import { ClientFault } from './template-http.ts';
 import { urlEscapes } from './url-values.ts';
 import { Replay } from '../replay.ts';
+import { sharingParses } from '../shared-parses.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
 type UseOutput<R extends string> = (output: Output) => ResultOrToken<R>;
@@ -80,7 +81,7 @@ export class FilterTemplate {
     bodies: Bodies,
     use: UseOutput<R>,
   ): ResultOrToken<R | 'buildErr'> {
-    const output = this.compiled.template.render(new TemplateData(ctx, bodies), this.hostOf(ctx));
+    const output = sharingParses(() => this.compiled.template.render(new TemplateData(ctx, bodies), this.hostOf(ctx)));
     const refusal = refusalToKeep(ctx, output.text.length);
     if (refusal !== null) return this.fail(ctx, refusal);
     const before = spentMemory();
