@@ -13,8 +13,6 @@ export interface CompiledUnit {
   readonly inputs: string;
   /** Size of the unit as JSON. */
   readonly bytes: number;
-  /** Content of the same kind that proxies before protocol 1.12 get instead (dialects/ingress/nginx/compile/substitutes.ts). */
-  readonly substitute?: AnyUnit['content'];
   /** Only set for an upstream to which BackendPolicies apply. This field is not sent to proxies. */
   readonly settings?: {
     readonly policies: readonly Origin[];

@@ -16,7 +16,7 @@
 {{- dict "ports" $ports | toJson -}}
 {{- end -}}
 
-{{- /* Not empty if proxies have the private port. Values of older releases have no `privateGateway`. */ -}}
+{{- /* Not empty if proxies have the private port. */ -}}
 {{- define "easegress.private" -}}
 {{- if or (.Values.privateGateway).enabled (.Values.knative).enabled -}}true{{- end -}}
 {{- end -}}
@@ -95,7 +95,6 @@
 {{- if include "easegress.private" . -}}
 {{- /* Its clients reach it directly, so the settings for load balancers in front of the proxies do not apply. */ -}}
 {{- $private := dict "name" "private" "port" (include "easegress.private.port" . | int) "trustedPeers" list "proxyProtocolFrom" list -}}
-{{- /* Proxies before 0.7 refuse these fields, so they are only set where they are needed. */ -}}
 {{- range list "realIpFrom" "optionalProxyProtocolFrom" -}}
 {{- if get $.Values.proxy . -}}{{- $_ := set $private . list -}}{{- end -}}
 {{- end -}}

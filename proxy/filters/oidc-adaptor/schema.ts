@@ -38,8 +38,6 @@ const tokenHeaders = ['X-User-Info', 'X-ID-Token', 'X-Access-Token'];
 /** The headers that the filter sets besides those of `claimHeaders`. */
 export const ownHeaders: readonly string[] = [...tokenHeaders, 'X-Origin-Request-URL'];
 
-/** An older proxy rejects the filter, instead of serving it without such a field. */
-
 const spec = z.strictObject({
   cookieName: requiredText('Prefix for the names of the session cookies.', 64)
     .refine((name) => headerToken.test(name), { error: 'a name for a cookie, such as `session`' })

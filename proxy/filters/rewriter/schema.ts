@@ -158,7 +158,6 @@ const step = z
     onResponse: flag(
       'Tests the conditions when the response is known. Only for changes of response headers.',
     ).optional(),
-    // An older proxy ignores this field and goes on with the next step, so those steps can hold a substitute.
     reroute: flag(
       'After the actions, hands the request to the route of its current path, with result `rerouted`.',
     ).optional(),
@@ -174,10 +173,7 @@ export type Condition = z.infer<typeof condition>;
 export type Action = z.infer<typeof action>;
 export type Step = z.infer<typeof step>;
 
-/**
- * Restricts an `onResponse` step to upstream responses. Older proxies lack the variable, and run the step for all
- * responses.
- */
+/** Restricts an `onResponse` step to upstream responses. */
 export const fromServer: Condition = { value: '$easegress_own_response', not: true };
 
 export const rewriterSchema = defineFilterSchema({

@@ -116,8 +116,7 @@ export const validatorSchema = defineFilterSchema({
       return [
         ['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2`, `basicAuth` and `claims`'],
       ];
-    // An older operator ignores `claims`. If `claims` is the only check, that operator refuses the filter for having no
-    // check. Beside another check, it would admit users whatever their claims are.
+    // An ignored field must not admit anyone. Alone, a misspelt `claims` leaves a filter without checks, which is refused.
     if (claims !== undefined && hasOtherChecks)
       return [
         ['claims', '`claims` must be the only check of its filter; move it to a second Validator, or into `jwt`'],

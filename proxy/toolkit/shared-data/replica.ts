@@ -27,8 +27,7 @@ const dayMs = 86_400_000;
 /** If a key has more parts than this, its parts from before yesterday are folded into one. */
 const foldAbove = 16;
 /**
- * The suffix of the stamp of a tombstone (the record of a deleted key). Version 0.3 reads it as a put of an empty
- * value.
+ * The suffix of the stamp of a tombstone (the record of a deleted key). It is part of the stored format.
  */
 const deletedMark = '.deleted';
 /** Estimated bytes of a tombstone, without its key. All tombstones together are limited to `dataLimits.bytes`. */

@@ -55,7 +55,7 @@ export const tlsContent = z.strictObject({
   /** OpenSSL names, most preferred first. */
   ciphers: strings,
   curves: strings,
-  /** `requested` also admits clients with an invalid certificate. Proxies before version 1.14 reject it. */
+  /** `requested` also admits clients with an invalid certificate. */
   clientAuth: z.enum(['none', 'requested', 'optional', 'required']),
   /** PEM: the CAs of client certificates. Empty when no client certificate is requested. */
   ca: z.string(),
@@ -204,7 +204,6 @@ const valueCondition = z.strictObject({ key: z.string(), values: strings, regexp
 
 /** Redirects the request to the same URL with https. */
 const redirectContent = z.strictObject({
-  /** Proxies before version 1.13 reject 301. */
   status: z.literal([301, 308]),
   /** The port as clients see it; 443 is omitted from the URL. */
   port: z.number().int().min(1).max(65535),
