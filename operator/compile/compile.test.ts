@@ -87,7 +87,7 @@ describe('incremental compilation', () => {
   it('updates only one live unit when endpoints change', () => {
     const { change } = over(...world(), service(), slice('10.0.0.1'));
     const { steps, upserts } = change(upsert(slice('10.0.0.2')));
-    expect(steps).toEqual(['endpoints default/shop/80']);
+    expect(steps).toEqual(['service-lacking default/shop/80', 'endpoints default/shop/80']);
     expect(upserts).toEqual(['endpoints/default/shop/80']);
   });
 });

@@ -2,7 +2,8 @@
 // to the Service, because Services have no conditions.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
+import { type EndpointSliceSpec, serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { portIn } from './endpoints.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
@@ -27,7 +28,6 @@ export function serviceFindings(read: Reader, named: NamedService, { object, pat
     const message = `requests to port ${portTitle(port)} of ${title} are sent without TLS; set \`appProtocol\` of this port in the Service to \`https\` if it needs TLS, else to \`http\``;
     found.push(diagnostic('BackendProtocolUnclear', object, path, about(key, message)));
   }
-  if (service.hasSelector) return found;
   const lacking = read.get(lackingCell, `${namespace}/${name}/${port.port}`);
   if (lacking !== '') found.push(diagnostic('EndpointSliceUnusable', object, path, about(key, `${title} ${lacking}`)));
   return found;
@@ -44,9 +44,8 @@ function portTitle({ port, name }: ServicePort): string {
 }
 
 /**
- * Why none of the slices of a Service can be used, `` if some can. Key: `namespace/name/port`, with the port number. Only
- * for Services whose slices are maintained by hand. A separate cell, so that new addresses do not affect objects that refer
- * to the Service.
+ * Why a slice of a Service cannot be used, `` if all can. Key: `namespace/name/port`, with the port number. A separate cell,
+ * so that new addresses do not affect objects that refer to the Service.
  */
 const lackingCell: CellKind<string> = {
   name: 'service-lacking',
@@ -57,22 +56,43 @@ const lackingCell: CellKind<string> = {
     const service = find(read, 'Service', namespace, name)?.object?.spec;
     const ports = portsWith('TCP', service?.ports ?? []);
     const port = ports.find((each) => String(each.port) === number);
-    if (port === undefined) return '';
-    const slices = [...(read.get(serviceSlices, `${namespace}/${name}`)?.entries() ?? [])];
-    const [[first] = ['']] = slices;
-    if (slices.length === 0) return strayFinding(read, namespace, name);
-    if (slices.every(([, { addressType }]) => addressType === 'FQDN')) {
-      return `has DNS names in EndpointSlice ${first}, which are not supported; use IP addresses there, or a Pipeline with a \`Proxy\` that has the names in \`servers\``;
+    if (service === undefined || port === undefined) return '';
+    const hasSelector = Object.keys(service.selector).length > 0;
+    const all = [...(read.get(serviceSlices, `${namespace}/${name}`)?.entries() ?? [])];
+    // The slices that Kubernetes writes for a selector refer to Pods. Their ports lag behind an edit of the Service.
+    const slices = all.filter(
+      ([, { endpoints }]) => !hasSelector || endpoints.some(({ targetRef }) => targetRef === undefined),
+    );
+    const [named] = slices.find(([, { addressType }]) => addressType === 'FQDN') ?? [];
+    if (named !== undefined) {
+      return `has DNS names in EndpointSlice ${named}, which are not supported; use IP addresses there, or a Pipeline with a \`Proxy\` that has the names in \`servers\``;
     }
-    if (slices.some(([, slice]) => portIn(slice, { port, ports }) !== undefined)) return '';
+    const lacking = slices.filter(([, slice]) => portIn(slice, { port, ports }) === undefined);
+    const isEmpty = lacking.length === all.length;
+    const [unusable] = lacking.find(([, slice]) => isEmpty || !isForOtherPorts(slice, port, service.ports)) ?? [];
+    if (unusable === undefined) return hasSelector ? '' : strayFinding(read, { namespace, name, isEmpty });
     const wanted = port.name === '' ? 'no `name`' : `\`name: ${port.name}\``;
-    return `has no endpoints for port ${portTitle(port)}; use ${wanted} for the port in EndpointSlice ${first}, as in the Service`;
+    const fault = isEmpty ? 'has no endpoints' : `gets no endpoints from EndpointSlice ${unusable}`;
+    return `${fault} for port ${portTitle(port)}; use ${wanted} for the port in EndpointSlice ${unusable}, as in the Service`;
   },
 };
 
-function strayFinding(read: Reader, namespace: string, name: string): string {
+/** Whether a slice that lacks the port `wanted` serves another port of the Service, and has no misspelling of that port. */
+function isForOtherPorts(slice: EndpointSliceSpec, wanted: ServicePort, ports: readonly ServicePort[]): boolean {
+  const unknown = slice.ports.map(({ name }) => name).filter((name) => !ports.some((port) => port.name === name));
+  const serves = (port: ServicePort): boolean =>
+    portIn(slice, { port, ports: portsWith(port.protocol, ports) }) !== undefined;
+  return ports.some(serves) && nearest(wanted.name, unknown) === null;
+}
+
+/** About a slice without the label of any Service. Unless the Service `isEmpty`, the slice must be named after it. */
+function strayFinding(
+  read: Reader,
+  { namespace, name, isEmpty }: { namespace: string; name: string; isEmpty: boolean },
+): string {
   const stray = [...(read.get(straySlices, namespace)?.entries() ?? [])].map(([slice]) => slice);
-  const meant = stray.find((slice) => slice.startsWith(name)) ?? stray[0];
+  const meant = stray.find((slice) => `${slice}-`.startsWith(`${name}-`)) ?? (isEmpty ? stray[0] : undefined);
   if (meant === undefined) return '';
-  return `has no EndpointSlice; if ${meant} belongs to it, add the label \`${serviceNameLabel}: ${name}\` there`;
+  const fault = isEmpty ? 'has no EndpointSlice' : `does not use EndpointSlice ${meant}`;
+  return `${fault}; if ${meant} belongs to it, add the label \`${serviceNameLabel}: ${name}\` there`;
 }

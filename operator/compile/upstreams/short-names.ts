@@ -1,5 +1,6 @@
 // Warns about a server that is named like a Service in the object's namespace, as in `http://web`. Proxies resolve such
-// a name in their own namespace. The name is not reinterpreted, because objects may rely on this.
+// a name in their own namespace. The name is not reinterpreted, because objects may rely on this. The same holds for a
+// server that is named like an SRV record.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -22,4 +23,11 @@ export function shortNameWarning(read: Reader, host: string, from: Origin, { obj
     : 'name it in `service` of a pool';
   const message = `${JSON.stringify(host)} is looked up ${isCluster ? "in the gateway's namespace" : 'in DNS'}, so it does not mean Service ${namespace}/${host}; ${remedy}`;
   return [diagnostic('ServerNameUnqualified', object, path, about(`Service/${namespace}/${host}`, message))];
+}
+
+/** Some DNS servers also have addresses for such a name, so the server may work, but without the records' ports. */
+export function srvNameWarning(host: string, { object, path }: Place): Diagnostic[] {
+  if (!/^_[^.]+\._(?:tcp|udp)\./i.test(host)) return [];
+  const message = `${JSON.stringify(host)} is the name of an SRV record, but \`servers\` only looks up addresses; put the name into \`serviceName\`, with a ServiceRegistry of \`type: dns\` (\`easegress docs servers-from-inventory\`)`;
+  return [diagnostic('SuspiciousValue', object, path, message)];
 }

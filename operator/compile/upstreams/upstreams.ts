@@ -28,7 +28,7 @@ import type { PooledFilter } from './pooled-filter.ts';
 import { serviceNamed, spokenOf } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
 import { serviceFindings } from './service-findings.ts';
-import { shortNameWarning } from './short-names.ts';
+import { shortNameWarning, srvNameWarning } from './short-names.ts';
 import { type StandbyPool, standbyPoolOf } from './standby.ts';
 import { reachOf, servicesAt } from '../tenancy/servers.ts';
 import type { FilterValues } from '../pipelines/values.ts';
@@ -200,7 +200,10 @@ function upstreamOf(
     const address = addressOf(server.url);
     const path = use.fromUrl === true ? place.path : `${place.path}.servers[${index}].url`;
     const reach = reachOf(read, address.host, from, { ...place, path });
-    found.push(...shortNameWarning(read, address.host, from, { ...place, path }));
+    found.push(
+      ...shortNameWarning(read, address.host, from, { ...place, path }),
+      ...srvNameWarning(address.host, { ...place, path }),
+    );
     if ('refused' in reach) {
       found.push(reach.refused);
       return [];

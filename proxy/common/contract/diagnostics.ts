@@ -329,11 +329,10 @@ export const diagnosticCodes = {
   },
   EndpointSliceUnusable: {
     severity: 'warning',
-    title: 'EndpointSlices of the Service cannot be used',
-    cause:
-      'The Service has no `selector`, so its EndpointSlices are maintained by hand, and they do not match the Service.',
+    title: 'EndpointSlice of the Service cannot be used',
+    cause: 'An EndpointSlice that is maintained by hand does not match its Service, so its servers get no requests.',
     remedy:
-      'Give each EndpointSlice the label `kubernetes.io/service-name` with the name of the Service, IP addresses instead of names, and the port names of the Service. Until then the path answers 503.',
+      'Give each EndpointSlice the label `kubernetes.io/service-name` with the name of the Service, IP addresses instead of names, and the port names of the Service. Without any usable EndpointSlice, the path answers 503.',
   },
   CrossNamespaceReference: {
     severity: 'error',
