@@ -71,6 +71,8 @@ export interface ResourceKind {
 
   /** In a cluster: whether the kind is read, or the only namespaces in which it is. Default: true. */
   readonly enabled?: (options: ReadOptions) => boolean | readonly string[];
+  /** The operator writes these objects. Beside a folder they have no file, and the admin API only shows them. */
+  readonly generated?: true;
   /** Commands list it even if it is not `enabled`. */
   readonly alwaysListed?: true;
   /** While the kind is enabled, the ConfigMaps that it refers to and the labels of namespaces are read too. */

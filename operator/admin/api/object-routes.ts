@@ -6,7 +6,7 @@ import { locationOf } from '#operator/control/sources/field-lines.ts';
 import type { StatusTable } from '#operator/control/status/status.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { shownForm } from './forms.ts';
-import { isTrue, named, save, selected, readSubmittedObject, type ObjectDeps } from './objects.ts';
+import { editable, isTrue, named, save, selected, readSubmittedObject, type ObjectDeps } from './objects.ts';
 import { route, type Answer, type Call, type Route } from './route.ts';
 
 export interface ObjectRouteDeps extends ObjectDeps {
@@ -34,13 +34,13 @@ export function objectRoutes(deps: ObjectRouteDeps): Route[] {
     route('POST', '/objects', (call) => create(call, deps)),
     route('DELETE', '/objects', async ({ query }) => {
       if (!isTrue(query['all'])) throw new Refusal(400, 'name an object, or add ?all=true to delete all of them');
-      await folder.remove(selected(deps, query));
+      await folder.remove(editable(selected(deps, query)));
       return null;
     }),
     route('GET', '/objects/{name}', async (call) => ({ value: (await shown([named(deps, call)], deps))[0] })),
     route('PUT', '/objects/{name}', (call) => update(call, deps)),
     route('DELETE', '/objects/{name}', async (call) => {
-      await folder.remove([named(deps, call)]);
+      await folder.remove(editable([named(deps, call)]));
       return null;
     }),
     route('GET', '/status/objects', async () => ({
@@ -71,13 +71,14 @@ async function list({ query }: Call, deps: ObjectDeps): Promise<Answer> {
 
 async function create(call: Call, deps: ObjectRouteDeps): Promise<Answer> {
   const submitted = readSubmittedObject(call, deps.compiling.kinds);
-  const { name } = submitted.object;
+  const { kind, namespace, name } = submitted.object;
   const known = deps.store.get(keyOf(submitted.object)) ?? namesake(submitted.object, call, deps);
   if (known !== undefined) {
     throw new Refusal(409, `conflict name: ${name}; ${known.location} has a ${known.kind} of that name`);
   }
   await save(submitted, deps);
-  return { created: name, warnings: warningsOf(submitted.object, deps) };
+  const query = { kind, ...(namespace !== '' && { namespace }) };
+  return { created: name, query, warnings: warningsOf(submitted.object, deps) };
 }
 
 async function update(call: Call, deps: ObjectRouteDeps): Promise<Answer> {

@@ -37,10 +37,11 @@ export function selected({ store, compiling: { kinds } }: ObjectDeps, query: Cal
     throw new Refusal(400, '`namespace` and `all-namespaces` exclude each other; keep one of them');
   }
   const kind = typed === '' || typed === 'all' ? undefined : kindNamed(typed, kinds);
+  const isGenerated = kinds.get(kind ?? '')?.generated === true;
   return store
     .list(kind)
     .filter((object) => !grpcNames.includes(typed.toLowerCase()) || object.writtenAs === 'GRPCServer')
-    .filter((object) => placeOf(object) !== '' && (typed !== '' || isOwnKind(object.kind, kinds)))
+    .filter((object) => (isGenerated || placeOf(object) !== '') && (typed !== '' || isOwnKind(object.kind, kinds)))
     .filter((object) => everywhere || object.namespace === '' || object.namespace === (namespace || 'default'))
     .toSorted((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
 }
@@ -58,6 +59,16 @@ export function named(kit: ObjectDeps, { params: { name = '' }, query }: Pick<Ca
   }
   if (other === undefined) return object;
   throw new Refusal(409, `${name} is the name of both a ${object.kind} and a ${other.kind}; add ?kind=${object.kind}`);
+}
+
+/** Refuses to change or delete objects that the gateway has written itself. */
+export function editable(objects: readonly RawObject[]): readonly RawObject[] {
+  const generated = objects.find((object) => placeOf(object) === '');
+  if (generated === undefined) return objects;
+  throw new Refusal(
+    409,
+    `${generated.kind} ${generated.name} is written by the gateway; change the object that it belongs to`,
+  );
 }
 
 /** The only document of a request body. */
@@ -98,6 +109,7 @@ export function readSubmittedObject({ body, query }: Pick<Call, 'body' | 'query'
 /** Validates and stores an object. As in a cluster, an update may keep errors that the object had before. */
 export async function save(submitted: SubmittedObject, { store, folder, compiling }: ObjectDeps): Promise<void> {
   const known = store.get(keyOf(submitted.object));
+  if (known !== undefined && compiling.kinds.get(known.kind)?.generated === true) editable([known]);
   const { object, document } = known === undefined ? submitted : asUpdateOf(known, submitted, compiling.kinds);
   const title = `${object.kind} ${object.name}`;
   const placeholder = placeholderIn(object.spec) ?? placeholderIn(object.annotations);

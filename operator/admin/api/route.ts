@@ -14,7 +14,11 @@ export type Answer =
   | { readonly value: unknown }
   | { readonly text: string | AsyncIterable<string>; readonly type?: string }
   /** 201. The name is the last segment of the `Location` header. */
-  | { readonly created: string; readonly warnings?: readonly string[] }
+  | {
+      readonly created: string;
+      readonly query?: Readonly<Record<string, string>>;
+      readonly warnings?: readonly string[];
+    }
   /** 200 without a body. Each warning becomes a `Warning` header. */
   | { readonly warnings: readonly string[] }
   /** 200 without a body. */

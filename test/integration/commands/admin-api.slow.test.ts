@@ -1,6 +1,8 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { kindNamed } from '#operator/admin/api/objects.ts';
+import { kinds } from '#operator/startup/extensions.ts';
 import { describeCommand, getCommand } from '#operator/commands/objects/read.ts';
 import { applyCommand, deleteCommand } from '#operator/commands/objects/write.ts';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
@@ -60,7 +62,10 @@ const server = ['--server', `localhost:${apiPort}`];
 describe('the admin API', () => {
   it('creates, changes and deletes an object, which is served when the call returns', async () => {
     const created = await api('POST /objects', Buffer.from(`\ufeff${pipeline('new', mock('first'))}`, 'utf16le'));
-    expect([created.status, created.headers.get('location')]).toEqual([201, '/apis/v2/objects/new']);
+    expect([created.status, created.headers.get('location')]).toEqual([
+      201,
+      '/apis/v2/objects/new?kind=Pipeline&namespace=default',
+    ]);
     await expect.poll(() => page('/new')).toBe('first');
     expect((await stat(join(gateway.dir, 'pipeline-new.yaml'))).mode & 0o777).toBe(0o600);
     expect((await api('POST /objects', pipeline('new', mock('again')))).status).toBe(409);
@@ -77,6 +82,50 @@ describe('the admin API', () => {
     expect((await api('DELETE /objects/new')).status).toBe(200);
     expect((await api('GET /objects/new')).json()).toMatchObject({ code: 404 });
     expect(await readdir(gateway.dir)).not.toContain('pipeline-new.yaml');
+  });
+
+  it.each([
+    { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'Pipeline', spec: { filters: [mock('')] } },
+    { apiVersion: 'v1', kind: 'Service', spec: { ports: [{ port: 80 }] } },
+    { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', addressType: 'IPv4' },
+    { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass', spec: { controller: 'a.test/other' } },
+  ])('names a new $kind in `Location`, and not its namesake', async (object) => {
+    const metadata = { name: 'hello', ...(object.kind !== 'IngressClass' && { namespace: 'team' }) };
+    const created = await api(`POST /objects?kind=${object.kind}`, JSON.stringify({ ...object, metadata }));
+    const location = created.headers.get('location')?.replace('/apis/v2', '');
+    expect((await api(`GET ${location}`)).json()).toMatchObject({ kind: object.kind });
+    expect((await api(`DELETE ${location}`)).status).toBe(200);
+    expect([(await api(`GET ${location}`)).status, (await api('GET /objects/hello')).status]).toEqual([404, 200]);
+  });
+
+  it('takes the name of each kind for that kind, so that a `Location` means no other', () => {
+    const names = kinds.all.map(({ kind }) => kind);
+    expect(names.map((name) => kindNamed(name, kinds))).toEqual(names);
+  });
+
+  it('lists the revisions of a function without their secrets, and refuses to change them', async () => {
+    const spec = {
+      runtime: 'inline',
+      source: { inline: 'export default () => new Response()' },
+      env: [{ name: 'KEY', value: canary }],
+      route: { visibility: 'none' },
+    };
+    const hook = {
+      apiVersion: 'easegress.megaease.com/v1alpha1',
+      kind: 'FunctionSpec',
+      metadata: { name: 'hook' },
+      spec,
+    };
+    expect((await api('POST /objects', JSON.stringify(hook))).status).toBe(201);
+    const rows = async () => (await api('GET /conditions?kind=controllerrevisions')).json();
+    await expect.poll(rows).toMatchObject([{ name: 'hook-00001' }]);
+    expect((await api('GET /objects?kind=all')).text).not.toContain('hook-00001');
+    const revision = '/objects/hook-00001?kind=ControllerRevision';
+    const { text } = await api(`GET ${revision}`);
+    expect([text.includes('KEY'), text.includes(canary)]).toEqual([true, false]);
+    for (const line of [`PUT ${revision}`, `DELETE ${revision}`, 'DELETE /objects?all=true&kind=ControllerRevision'])
+      expect((await api(line, line.startsWith('PUT') ? text : null)).text).toContain('is written by the gateway');
+    await api('DELETE /objects/hook');
   });
 
   it('gives the warnings of a write as headers', async () => {

@@ -36,6 +36,7 @@ export const functionRevisionKind = {
   optional: 'functions have no revisions and do not run',
   feature: 'functions',
   label: functionLabel,
+  generated: true,
   annotations: 'unused',
   description: 'Revisions of functions, which the operator creates. Only read in namespaces that may have functions.',
   schema: revisionSchema,
