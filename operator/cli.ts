@@ -61,6 +61,7 @@ const localCommands: Readonly<Record<string, () => Promise<LocalCommand>>> = {
   usage: async () => ({ fields: (await import('./commands/usage.ts')).usageSettings.shape }),
   console: async () => ({ fields: (await import('./commands/console.ts')).consoleSettings.shape }),
   report: async () => ({ fields: (await import('./commands/report/report.ts')).reportSettings.shape }),
+  wasm: async () => ({ fields: (await import('./commands/wasm-data.ts')).wasmSettings.shape, repeatable: ['--files'] }),
   async explain() {
     const { explainFields } = await import('./commands/explain/explain.ts');
     return { fields: explainFields, repeatable: ['--header'], wordsBeforePaths: 1, compiles: true };

@@ -155,9 +155,10 @@ function certificateText({ certificate, url }: Answer): string | null {
 }
 
 function upstreamText(pool: ExplainedUpstream, waits: boolean, nameOf: Naming): string {
-  const { name, title, servers, endpoints, addresses, usable, announced, share } = pool;
+  const { name, title, servers, endpoints, addresses, usable, announced, discovered, share } = pool;
   const label = `${nameOf(name)} (${title})`;
   if (announced) return `${label}: the instances that sidecars announce; --debug lists them`;
+  if (discovered) return `${label}: the instances that its registry lists; \`easegress status\` says if there are none`;
   if (waits && !usable) return `${label}: no instance is ready, so requests wait for one`;
   const where =
     [...servers, ...addresses].join(', ') || (endpoints === null ? 'no server' : 'no address in any EndpointSlice');

@@ -324,10 +324,14 @@ For a \`consumer\` it prints a manifest, and once, on standard error, its new AP
       'wasm apply-data PIPELINE FILTER KEY=VALUE … [flags]',
       'wasm delete-data PIPELINE FILTER [flags]',
     ],
-    about: `Shows, sets or deletes the shared data of a WasmHost filter through the debug port of one proxy. Changes reach all
+    about: `Shows, sets or deletes the shared data of a WasmHost filter through one proxy. Changes reach all
 proxies. Exit code 1 if the proxy refuses.`,
-    examples: ['wasm apply-data sale counter stock=100 --debug 9091'],
-    flags: [['-f, --files PATH', 'for apply-data: YAML or JSON file with keys and values'], ...flagLines(wasmSettings)],
+    examples: ['wasm apply-data sale counter stock=100 --local', 'wasm list-data sale counter --debug 9091'],
+    flags: [
+      local,
+      ['-f, --files PATH', 'for apply-data: YAML or JSON file with keys and values'],
+      ...flagLines(wasmSettings),
+    ],
     words: ['list-data', 'apply-data', 'delete-data'],
   },
   docs: {

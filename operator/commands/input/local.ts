@@ -33,26 +33,35 @@ export async function withLocalGateway(
 ): Promise<readonly string[]> {
   const { env } = terminal;
   const { fields, wordsBeforePaths = Infinity } = command;
+  const pathFlags = wordsBeforePaths === Infinity ? [] : placeFlags;
   const { words, given, several, switches } = parseArguments(fields, argv, {
-    repeatable: [...(command.repeatable ?? []), ...(wordsBeforePaths === Infinity ? [] : placeFlags)],
+    repeatable: [...(command.repeatable ?? []), ...pathFlags],
     switches: [...(command.switches ?? []), '--local'],
   });
   const rest = argv.filter((argument) => !/^--local(?:=|$)/.test(argument));
-  const other =
-    targetFlags.find((flag) => given.has(flag)) ??
-    placeFlags.find((flag) => several.has(flag)) ??
-    words[wordsBeforePaths];
+  const place = pathFlags.find((flag) => several.has(flag)) ?? words[wordsBeforePaths];
+  const targets = targetFlags.filter((flag) => given.has(flag));
+  const other = targets[0] ?? place;
   const isRequested = switches.has('--local');
   if (isRequested && other !== undefined)
     throw new SettingsError(`--local and ${other} exclude each other; keep one of them`);
+  const debug = given.get('--debug') ?? '';
+  // A gateway that is named by its socket tells its folder too.
+  if (command.compiles === true && debug.startsWith(socketScheme) && targets.length === 1 && place === undefined) {
+    const named = (await runningGateways(env)).find(({ address }) => address === debug);
+    if (named !== undefined) return [...objectFlags(named), ...rest];
+  }
   const isAsked = isRequested || env['EASEGRESS_LOCAL'] === 'true';
   if (other !== undefined || (!isAsked && (hasCluster(env) || targetVariables.some((name) => env[name])))) return rest;
   const gateway = selectGateway(await runningGateways(env));
   if (gateway === undefined && !isAsked) return rest;
   if (gateway === undefined) throw new Error('no `easegress run` of this user was found; start one, or omit --local');
   terminal.err(`gateway: ${titleOf(gateway)}\n`);
-  const objects = command.compiles === true ? [`--files=${gateway.files}`, ...gateway.flags] : [];
-  return [...objects, `--debug=${gateway.address}`, ...rest];
+  return [...(command.compiles === true ? objectFlags(gateway) : []), `--debug=${gateway.address}`, ...rest];
+}
+
+function objectFlags({ files, flags }: LocalGateway): string[] {
+  return [`--files=${files}`, ...flags];
 }
 
 function hasCluster(env: Terminal['env']): boolean {

@@ -64,6 +64,9 @@ it('reaches the gateway without a kubeconfig, and names it', async () => {
   expect(command(['status'], withCluster).stderr).not.toContain('gateway: ');
   expect(command(['status', '--local'], withCluster).status).toBe(0);
   expect(command(['status', '--local', '--kubernetes']).status).toBe(2);
+  writeFileSync(join(home, 'data.yaml'), 'stock: 1');
+  const wasm = command(['wasm', 'apply-data', 'hello', 'sale', '-f', 'data.yaml', '--local'], withCluster);
+  expect(wasm.stderr).toContain('default/hello sale has no shared data');
   await stop();
   expect(readdirSync(sockets)).toEqual([]);
 });
@@ -96,7 +99,14 @@ it("logs a filter's bug once with the filter's own frames, and reports the failu
 
 it('chooses among several gateways by the folder, and forgets one that was killed', async () => {
   const [first, second] = [await gateway('first'), await gateway('second')];
-  expect(command(['status']).stderr).toContain('several gateways run');
+  const request = ['explain', `127.0.0.1:${first.port}/shop`];
+  const advice =
+    command(request)
+      .stderr.split('\n')
+      .find((line) => line.includes(first.folder)) ?? '';
+  const flags = advice.trim().split(' ').slice(0, 2);
+  expect(command([...request, ...flags]).stdout).toContain('default/hello');
+  expect(command(['status', ...flags]).stdout).toContain('first');
   expect(command(['status'], { cwd: second.folder }).stderr).toContain(second.folder);
   await second.stop('SIGKILL');
   expect(command(['status']).stderr).toContain(first.folder);

@@ -28,6 +28,8 @@ export interface ExplainedUpstream {
   readonly usable: boolean;
   /** Sidecars announce the pool's addresses, and no operator was queried for them. */
   readonly announced?: true;
+  /** The pool's addresses come from a service registry, which has not been read. */
+  readonly discovered?: true;
   /** If the pipeline chooses among pools: the part of such requests that this one gets, from 0 to 1. */
   readonly share?: number | undefined;
 }
