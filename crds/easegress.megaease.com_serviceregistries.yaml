@@ -40,7 +40,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A Consul, etcd, Eureka, Nacos or ZooKeeper whose instances are servers of pools.
+          description: A Consul, etcd, Eureka, Nacos, ZooKeeper, DNS server or URL whose instances are servers of pools.
           required:
             - spec
           properties:
@@ -64,11 +64,13 @@ spec:
                   type: string
                   enum:
                     - consul
+                    - dns
                     - etcd
                     - eureka
+                    - http
                     - nacos
                     - zookeeper
-                  description: Product that the registry runs.
+                  description: Product that the registry runs. `dns` reads SRV records, and `http` a list in the format of Prometheus's HTTP discovery.
                 endpoints:
                   minItems: 1
                   maxItems: 32
@@ -97,7 +99,7 @@ spec:
                       description: Password of that user.
                       x-kubernetes-preserve-unknown-fields: true
                     token:
-                      description: ACL token, for Consul.
+                      description: 'ACL token for Consul, or bearer token for `type: http`.'
                       x-kubernetes-preserve-unknown-fields: true
                   description: Credentials for the registry.
                   x-kubernetes-preserve-unknown-fields: true
@@ -174,6 +176,16 @@ spec:
                       type: boolean
                       description: Connects to the IP address of an instance instead of its host name.
                   description: 'Settings for `type: eureka`.'
+                  x-kubernetes-preserve-unknown-fields: true
+                http:
+                  type: object
+                  properties:
+                    serviceLabel:
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      description: Label of a target group that names its service.
+                  description: 'Settings for `type: http`.'
                   x-kubernetes-preserve-unknown-fields: true
                 nacos:
                   type: object

@@ -103,7 +103,7 @@ aiGateway:
   # See docs/guides/ai-gateway.md.
   enabled: false
 registries:
-  # Read ServiceRegistries, so that pools can use instances in Consul, etcd, Eureka, Nacos and ZooKeeper.
+  # Read ServiceRegistries, so that pools can use instances in Consul, etcd, Eureka, Nacos, ZooKeeper, DNS or a list at a URL.
   enabled: false
 mqtt:
   # Read MQTTProxies. A port for MQTT is an entry of proxy.ports with `mqttNamespace`.

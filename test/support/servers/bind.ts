@@ -33,7 +33,8 @@ export async function startBind() {
       recursion no; dnssec-validation no; notify no; };
     controls { };
     key "acme" { algorithm hmac-sha256; secret "${secret}"; };
-    zone "test" { type primary; file "test.zone"; update-policy { grant acme zonesub TXT; }; };`;
+    key "records" { algorithm hmac-sha256; secret "${secret}"; };
+    zone "test" { type primary; file "test.zone"; update-policy { grant acme zonesub TXT; grant records zonesub ANY; }; };`;
   await writeFile(join(dir, 'named.conf'), config);
   await writeFile(join(dir, 'test.zone'), zone);
   const program = run.use(
@@ -48,8 +49,20 @@ export async function startBind() {
     await program.check();
     return (await dig(['a.test']).catch(() => '')) === '127.0.0.1';
   });
+  /** Applies commands of nsupdate, such as `add a.test 1 A 10.0.0.1`, in one transaction. */
+  const update = async (...changes: readonly string[]): Promise<void> => {
+    const script = [
+      `server 127.0.0.1 ${port}`,
+      'zone test',
+      ...changes.map((change) => `update ${change}`),
+      'send',
+      '',
+    ];
+    await writeFile(join(dir, 'update.txt'), script.join('\n'));
+    await promisify(execFile)(join(bin, 'nsupdate'), ['-y', `hmac-sha256:records:${secret}`, join(dir, 'update.txt')]);
+  };
   const running = run.move();
   const address = `127.0.0.1:${port}`;
   const provider = { name: 'rfc2136', zone: 'test', nsAddress: address, keyName: 'acme', secret };
-  return { port, address, provider, dig, [Symbol.asyncDispose]: () => running.disposeAsync() };
+  return { port, address, provider, dig, update, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }

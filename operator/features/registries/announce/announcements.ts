@@ -256,8 +256,10 @@ function placeOf({ access: { spec }, owner }: Pick<Kept, 'access' | 'owner'>): s
   const { datacenter, namespace } = spec.consul;
   const parts = {
     consul: [datacenter, namespace],
+    dns: '',
     etcd: spec.etcd.prefix.replace(/\/$/, ''),
     eureka: '',
+    http: '',
     nacos: [spec.nacos.namespace, spec.nacos.group],
     zookeeper: spec.zookeeper.prefix.split('/').filter(Boolean),
   };

@@ -93,15 +93,16 @@ export class AddressBook implements Disposable {
     if (instances === undefined) return null;
     const addresses: DiscoveredAddress[] = [];
     let unusable = 0;
-    for (const { address, port, scheme, weight = 0, tags = [] } of instances) {
+    for (const { address, host: resolvedName, port, scheme, weight = 0, tags = [] } of instances) {
       const isName = isIP(address) === 0;
+      const host = isName ? address : resolvedName;
       const ips = isName ? this.resolved.get(address) : [address];
       // A partial first list would replace the complete list that proxies have.
       if (ips === undefined && !this.unusable.has(service)) return null;
       const allowed = ips?.filter(this.options.allows);
       if (allowed?.length === 0) unusable++;
       for (const ip of allowed ?? []) {
-        addresses.push({ ip, ...(isName && { host: address }), port, secure: scheme === 'https', weight, tags });
+        addresses.push({ ip, ...(host !== undefined && { host }), port, secure: scheme === 'https', weight, tags });
       }
     }
     const now = this.options.clock.now();

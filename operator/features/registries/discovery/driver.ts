@@ -8,6 +8,8 @@ export interface Instance {
   readonly id: string;
   /** An IP address or a host name. */
   readonly address: string;
+  /** The name of the server at `address`, if the driver has resolved that name itself. */
+  readonly host?: string;
   readonly port: number;
   /** The default is `http`. */
   readonly scheme?: 'http' | 'https' | undefined;
@@ -33,6 +35,8 @@ export interface Watch {
   fail(service: string, error: unknown): void;
   /** Signals that the registry responded correctly. A report implies this. */
   alive(): void;
+  /** Sets a sentence for the condition `Ready` about entries that belong to no service. An empty text removes it. */
+  remark(text: string): void;
 }
 
 /** An instance that the gateway writes to a registry. */
@@ -49,6 +53,13 @@ export interface Announcer {
   /** Succeeds if the entry is already gone. */
   remove(transport: Transport, owner: string, announcement: Announcement): Promise<void>;
 }
+
+/** For a registry that can only be read. Validation refuses `announce` for it, so nothing is ever written. */
+export const noAnnouncer: Announcer = {
+  list: () => Promise.resolve([]),
+  put: () => Promise.reject(new TypeError('this registry can only be read')),
+  remove: () => Promise.resolve(),
+};
 
 export interface Driver {
   /**

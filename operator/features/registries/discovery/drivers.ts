@@ -13,4 +13,7 @@ export const drivers: Drivers = {
   // Key-value stores.
   etcd: async () => (await import('../drivers/etcd/driver.ts')).etcdDriver,
   zookeeper: async () => (await import('../drivers/zookeeper/driver.ts')).zookeeperDriver,
+  // Lists that are polled.
+  dns: async () => (await import('../drivers/dns/driver.ts')).dnsDriver,
+  http: async () => (await import('../drivers/http/driver.ts')).httpDriver,
 };

@@ -26,6 +26,7 @@ export function checkInstances(listed: readonly Instance[]): Checked {
       dropped++;
       continue;
     }
+    const host = addressOf(instance.host ?? '');
     const place = `${address} ${port}`;
     // A restarted instance is often listed twice until its former entry expires.
     const twin = byPlace.get(place);
@@ -33,6 +34,7 @@ export function checkInstances(listed: readonly Instance[]): Checked {
     byPlace.set(place, {
       id: id.slice(0, 1024),
       address,
+      ...(host !== null && isIP(host) === 0 && { host }),
       port,
       scheme,
       weight: Number.isFinite(weight) && weight > 0 ? weight : 0,

@@ -37,21 +37,24 @@ export function describeRegistry(
 /** The settings that decide where a service is looked for. */
 const scopes: Readonly<Record<RegistryType, string>> = {
   consul: ', the health checks, `consul.datacenter` and `auth.token`',
+  dns: ', which is the full name of the SRV records',
   etcd: ' and `etcd.prefix`',
   eureka: ', and that the instances are `UP`',
+  http: ' and `http.serviceLabel`',
   nacos: ', `nacos.group` and `nacos.namespace`, which takes the ID of the namespace',
   zookeeper: ' and `zookeeper.prefix`',
 };
 
 /** Why pools of a live registry may answer 503. It has no counts, because each change causes a status write. */
-export function remarksOf(type: RegistryType, { empty, dropped, expired }: Counts): string {
+export function remarksOf(type: RegistryType, { empty, dropped, expired, remark }: Counts): string {
   const remarks = [
     empty.length > 0 && `There is no instance of ${listOf(empty)}; check \`serviceName\`${scopes[type]}.`,
     dropped > 0 && 'Some instances are ignored, because their address or port is invalid, unresolved or not allowed.',
     expired > 0 &&
       'Some instances are listed although their lease has expired, as in self-preservation; set `healthCheck` in the pools.',
+    remark !== '' && remark,
   ];
-  return remarks.filter((remark) => remark !== false).join(' ');
+  return remarks.filter((one) => one !== false).join(' ');
 }
 
 const maxNamesShown = 5;

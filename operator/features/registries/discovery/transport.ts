@@ -105,7 +105,7 @@ export class Transport {
     const written = spec.endpoints[turn % spec.endpoints.length] ?? '';
     const endpoint = registryEndpoint(written);
     if (endpoint === null) throw new TypeError('the schema has let an invalid endpoint pass');
-    this.endpoint = { ...endpoint, secure: endpoint.secure || (spec.tls !== undefined && !written.includes('://')) };
+    this.endpoint = { ...endpoint, secure: endpoint.secure || (spec.tls !== undefined && !/^\w+:\/\//.test(written)) };
     this.authority = joinHostPort(endpoint.host, endpoint.port);
     this.spec = spec;
     this.credentials = credentials;
@@ -247,7 +247,8 @@ export class Transport {
     return this.exchange(call, take);
   }
 
-  private async addresses(): Promise<readonly string[]> {
+  /** The addresses of the endpoint that the connect policy allows, in the order in which to try them. */
+  async addresses(): Promise<readonly string[]> {
     const { host } = this.endpoint;
     const found = await this.lookup(host).catch((error: unknown) => {
       throw this.failure(error);

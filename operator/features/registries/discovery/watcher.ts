@@ -75,6 +75,8 @@ export interface Counts {
   readonly expired: number;
   /** Services that have been read, and have no instance. */
   readonly empty: readonly string[];
+  /** See `Watch.remark`. */
+  readonly remark: string;
 }
 
 interface Session {
@@ -104,6 +106,7 @@ export class RegistryWatcher implements AsyncDisposable {
   private session: Session | null = null;
   private running: Promise<void> | null = null;
   private synced = false;
+  private remark = '';
   /** The last session has ended because the name of its endpoint has moved. */
   private hasMoved = false;
 
@@ -131,7 +134,7 @@ export class RegistryWatcher implements AsyncDisposable {
   }
 
   counts(): Counts {
-    const counts = { instances: 0, dropped: 0, expired: 0, empty: [] as string[] };
+    const counts = { instances: 0, dropped: 0, expired: 0, empty: [] as string[], remark: this.remark };
     for (const [service, { instances, dropped, wasListed }] of this.known) {
       counts.instances += instances?.length ?? 0;
       counts.dropped += dropped;
@@ -223,6 +226,11 @@ export class RegistryWatcher implements AsyncDisposable {
       },
       alive: () => {
         if (isCurrent()) this.updateState();
+      },
+      remark: (text) => {
+        if (!isCurrent() || text === this.remark) return;
+        this.remark = text;
+        this.options.onChange?.();
       },
     };
   }

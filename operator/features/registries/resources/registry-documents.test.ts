@@ -47,6 +47,13 @@ it.each([
   [{ auth: { token: 't' } }, 'spec.auth.token'],
   [{ auth: { username: 'me' } }, 'spec.auth'],
   [{ tls: { certificate: 'c' } }, 'spec.tls'],
+  [{ endpoints: ['http://a:1/?dc=1'] }, 'spec.endpoints[0]'],
+  [{ http: {} }, 'spec.http'],
+  [{ type: 'http', auth: { token: 't', username: 'me', password: 'p' } }, 'spec.auth'],
+  [{ type: 'http', announce: [{ namespace: 'a', names: ['*'] }] }, 'spec.announce'],
+  [{ type: 'dns', endpoints: ['https://a:1'] }, 'spec.endpoints[0]'],
+  [{ type: 'dns', tls: {} }, 'spec.tls'],
+  [{ type: 'dns', auth: { token: 't' } }, 'spec.auth'],
 ])('refuses %j', (fields, path) => {
   const { value, diagnostics } = read('ServiceRegistry', { type: 'etcd', endpoints: ['a:1'], ...fields });
   expect([value, diagnostics]).toMatchObject([null, [{ code: 'InvalidField', path }]]);

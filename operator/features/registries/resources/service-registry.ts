@@ -1,5 +1,5 @@
-// ServiceRegistry: a Consul, etcd, Eureka, Nacos or ZooKeeper registry whose instances are used as the servers of
-// pools.
+// ServiceRegistry: a Consul, etcd, Eureka, Nacos or ZooKeeper registry, a DNS server or a URL, whose instances are used as
+// the servers of pools.
 
 import { z } from 'zod';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
@@ -34,6 +34,10 @@ const eurekaSettings = z.strictObject({
   preferIpAddress: flag('Connects to the IP address of an instance instead of its host name.').default(true),
 });
 
+const httpSettings = z.strictObject({
+  serviceLabel: requiredText('Label of a target group that names its service.', 253).default('service'),
+});
+
 const nacosSettings = z.strictObject({
   namespace: text('ID of the namespace in Nacos.', 253).default('public'),
   group: text('Group of services whose name does not start with `<group>@@`.', 253).default('DEFAULT_GROUP'),
@@ -63,7 +67,7 @@ const announcerIdSetting = requiredText(
   253,
 );
 
-export const registryTypes = ['consul', 'etcd', 'eureka', 'nacos', 'zookeeper'] as const;
+export const registryTypes = ['consul', 'dns', 'etcd', 'eureka', 'http', 'nacos', 'zookeeper'] as const;
 export type RegistryType = (typeof registryTypes)[number];
 
 export interface RegistryEndpoint {
@@ -73,23 +77,27 @@ export interface RegistryEndpoint {
   readonly port: number;
   /** Starts with a slash and does not end with one; '' if there is none. */
   readonly path: string;
+  /** What follows `path` in the URL: final slashes and the query. Only `type: http` sends it. */
+  readonly suffix: string;
 }
 
-/** Parses `host:port` or a URL. Returns null if it is neither, or has credentials, a query or a fragment. */
+/** Parses `host:port` or a URL. Returns null if it is neither, or has credentials or a fragment. */
 export function registryEndpoint(written: string): RegistryEndpoint | null {
-  const hasScheme = written.includes('://');
-  if (/[\s\\?#@]/.test(written) || (!hasScheme && !/:\d+(?:\/|$)/.test(written))) return null;
+  const [base = ''] = written.split('?');
+  const hasScheme = base.includes('://');
+  if (/[\s\\#]/.test(written) || base.includes('@') || (!hasScheme && !/:\d+(?:\/|$)/.test(base))) return null;
   // Spring and ZooKeeper separate servers with commas. A second server must not be mistaken for part of the path.
-  if (/,[\w.-]+:[\d/]/.test(written)) return null;
+  if (/,[\w.-]+:[\d/]/.test(base)) return null;
   const url = URL.parse(hasScheme ? written : `http://${written}`);
   if (url === null || !/^https?:$/.test(url.protocol) || url.port === '0') return null;
   const secure = url.protocol === 'https:';
   const port = url.port === '' ? (secure ? 443 : 80) : Number(url.port);
-  return { secure, host: unbracketed(url.hostname), port, path: url.pathname.replace(/\/+$/, '') };
+  const path = url.pathname.replace(/\/+$/, '');
+  return { secure, host: unbracketed(url.hostname), port, path, suffix: url.pathname.slice(path.length) + url.search };
 }
 
 const endpointField = text('A URL or `host:port`.', 2048).refine((written) => registryEndpoint(written) !== null, {
-  error: 'one `host:port` or URL, such as `http://consul:8500`, without a query; put user and password into `auth`',
+  error: 'one `host:port` or URL, such as `http://consul:8500`; put user and password into `auth`',
 });
 
 const secretText = (description: string, max = 8192) => sourced(text(description, max).meta({ secret: true }));
@@ -109,7 +117,10 @@ const only = (name: string) => ({ description: `Settings for \`type: ${name}\`.`
 
 export const serviceRegistrySchema = z.strictObject({
   className: requiredText('Class of the gateway that uses this registry.', 253).default(defaultClassName),
-  type: z.enum(registryTypes).meta({ description: 'Product that the registry runs.' }),
+  type: z.enum(registryTypes).meta({
+    description:
+      "Product that the registry runs. `dns` reads SRV records, and `http` a list in the format of Prometheus's HTTP discovery.",
+  }),
   endpoints: list(endpointField, 32, 'Servers of the registry. One is used at a time, and the next if it fails.').min(
     1,
   ),
@@ -119,7 +130,7 @@ export const serviceRegistrySchema = z.strictObject({
     .strictObject({
       username: openText('User name. For Consul, that of a proxy with Basic authentication.', 1024).optional(),
       password: secretText('Password of that user.').optional(),
-      token: secretText('ACL token, for Consul.').optional(),
+      token: secretText('ACL token for Consul, or bearer token for `type: http`.').optional(),
     })
     .meta({ description: 'Credentials for the registry.' })
     .optional(),
@@ -136,6 +147,7 @@ export const serviceRegistrySchema = z.strictObject({
   consul: consulSettings.meta(only('consul')).prefault({}),
   etcd: etcdSettings.meta(only('etcd')).prefault({}),
   eureka: eurekaSettings.meta(only('eureka')).prefault({}),
+  http: httpSettings.meta(only('http')).prefault({}),
   nacos: nacosSettings.meta(only('nacos')).prefault({}),
   zookeeper: zookeeperSettings.meta(only('zookeeper')).prefault({}),
   announce: announceSettings.default([]).meta({ restricts: true }),
@@ -161,7 +173,7 @@ export const serviceRegistryKind = {
       services: integer('Services that pools use.', 0, 2_147_483_647),
     })
     .partial(),
-  description: 'A Consul, etcd, Eureka, Nacos or ZooKeeper whose instances are servers of pools.',
+  description: 'A Consul, etcd, Eureka, Nacos, ZooKeeper, DNS server or URL whose instances are servers of pools.',
   schema: serviceRegistrySchema,
   columns: [
     { name: 'Type', type: 'string', jsonPath: '.spec.type' },

@@ -1,0 +1,80 @@
+// Polls a URL that lists the servers of all services in the format of Prometheus's HTTP discovery:
+//
+//   [{ "targets": ["10.0.0.5:8080"], "labels": { "service": "orders", "version": "v2" } }]
+
+import { z } from 'zod';
+import { type Driver, type Instance, noAnnouncer } from '#operator/features/registries/discovery/driver.ts';
+import { checkInstances } from '#operator/features/registries/discovery/instances.ts';
+import { scalarText, tagsOf, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import { poll } from '#operator/features/registries/discovery/poll.ts';
+import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
+import { jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
+
+/** Programs in Go write `null` for an empty list or map. A group without `targets` is in another format. */
+const groupsSchema = z.array(
+  z.object({ targets: z.array(z.string()).nullable(), labels: z.record(z.string(), z.unknown()).nullish() }),
+);
+type Group = z.infer<typeof groupsSchema>[number];
+
+/** The groups by the name of their service. The name is empty for groups without the label. */
+type Listing = ReadonlyMap<string, readonly Group[]>;
+
+/** Services that lose their instances together share the read that confirms the loss. */
+const confirmations = new WeakMap<Transport, Promise<Listing>>();
+
+export const httpDriver: Driver = {
+  watch: (transport, watch) =>
+    poll(transport, watch, async () => {
+      const listing = await fetchListing(transport);
+      const label = JSON.stringify(transport.spec.http.serviceLabel);
+      const remark = `Some groups are ignored, because they lack the label ${label}; add it, or set \`http.serviceLabel\`.`;
+      watch.remark(listing.has('') ? remark : '');
+      watch.alive();
+      for (const service of watch.services) {
+        const instances = instancesOf(transport, listing, service);
+        if (instances instanceof RegistryError) watch.fail(service, instances);
+        else watch.report(service, instances);
+      }
+    }),
+  async read(transport, service) {
+    const listing =
+      confirmations.get(transport) ?? fetchListing(transport).finally(() => confirmations.delete(transport));
+    confirmations.set(transport, listing);
+    const instances = instancesOf(transport, await listing, service);
+    if (instances instanceof RegistryError) throw instances;
+    return instances;
+  },
+  announcer: noAnnouncer,
+};
+
+async function fetchListing(transport: Transport): Promise<Listing> {
+  const { token } = transport.credentials;
+  const headers = token === undefined ? transport.basicAuthorization() : { authorization: `Bearer ${token}` };
+  const groups = groupsSchema.safeParse(
+    jsonOf(await transport.request({ path: transport.endpoint.suffix, headers })),
+  ).data;
+  if (groups === undefined) {
+    const expected = '`[{"targets": ["host:port"], "labels": {"service": "name"}}]`';
+    throw new RegistryError('BadResponse', `the response is not a list of target groups, such as ${expected}`);
+  }
+  return Map.groupBy(groups, ({ labels }) => scalarText(labels?.[transport.spec.http.serviceLabel]));
+}
+
+/** A service whose targets are all invalid is an error, so that a bug in the inventory does not empty its pools. */
+function instancesOf({ spec }: Transport, listing: Listing, service: string): Instance[] | RegistryError {
+  const instances = (listing.get(service) ?? []).flatMap(({ targets, labels }) => {
+    const { [spec.http.serviceLabel]: _service, ...others } = labels ?? {};
+    const isSecure = scalarText(others['scheme'] ?? others['__scheme__']).toLowerCase() === 'https';
+    const common = {
+      scheme: isSecure ? 'https' : 'http',
+      weight: weightOf(others['weight']),
+      tags: tagsOf(others),
+    } as const;
+    return (targets ?? []).map((target) => {
+      const [, address = '', port = isSecure ? 443 : 80] = /^(\[.+\]|[^:]+)(?::(\d+))?$/.exec(target) ?? [];
+      return { id: target, address, port: Number(port), ...common };
+    });
+  });
+  if (instances.length === 0 || checkInstances(instances).instances.length > 0) return instances;
+  return new RegistryError('BadResponse', 'none of its targets is valid; write them as `host:port`');
+}
