@@ -168,6 +168,9 @@ export const proxySettingsSchema = z.strictObject({
   compactMetrics: switchField
     .prefault('false')
     .describe('show only the request metrics that the dashboards and alerts need, with fewer buckets'),
+  endpointStats: switchField
+    .prefault('true')
+    .describe('keep statistics for the endpoints of routes, such as GET /api/orders/*, for top and the console'),
   easegressMetrics: switchField
     .prefault('false')
     .describe('add the metrics of Easegress, such as httpserver_total_requests, to /metrics'),

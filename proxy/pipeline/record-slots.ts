@@ -8,7 +8,7 @@ export const isLoggedSlot = requestSlot(true);
 /** Also set if the consumer's request is refused. */
 export const consumerNameSlot = requestSlot('');
 /** The operation of an OpenAPI document that the request has matched. */
-export const operationIdSlot = requestSlot('');
+export const apiOperationSlot = requestSlot<{ readonly id: string; readonly paths: readonly string[] } | null>(null);
 export const operationsSlot = requestSlot<readonly Operation[] | null>(null);
 
 const maxOperations = 32;

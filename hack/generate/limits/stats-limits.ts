@@ -5,6 +5,7 @@ import { keptMs, maxKept } from '#operator/fleet/publish/sessions/departures.ts'
 import { maxPerUnit, maxUnits } from '#operator/control/recent-changes.ts';
 import { changeLimits } from '#operator/control/changes/change.ts';
 import { historyLimits } from '#operator/control/changes/history.ts';
+import { endpointLimits } from '#proxy/telemetry/traffic/endpoint-tree.ts';
 import { maxCountedHosts, maxStatsBytes } from '#proxy/telemetry/traffic/open-stats.ts';
 import { maxStatusCodes } from '#proxy/telemetry/traffic/period.ts';
 
@@ -15,6 +16,12 @@ export function statsLimitRows(size: (bytes: number) => string): (readonly [stri
       `${size(maxStatsBytes)}, or a quarter of the memory for clients if that is less`,
       '`--memory-budget`',
       'statistics of the quietest routes, filters and servers are dropped; `easegress_figures_dropped_total`',
+    ],
+    [
+      'endpoints in the statistics, per data thread',
+      `${endpointLimits.perRoute} for each route, in a further ${size(maxStatsBytes / 4)} at most`,
+      '`--memory-budget`',
+      'their requests are counted as `(other paths)`',
     ],
     [
       'different status codes in the statistics of a route or server, per minute and data thread',

@@ -48,6 +48,17 @@ export interface Traffic extends Rate {
   readonly p99: number | null;
 }
 
+/** The endpoints of a route, with names such as `GET /api/orders/*`. */
+export interface EndpointListing {
+  readonly rows: readonly {
+    readonly name: string;
+    readonly traffic: Traffic | null;
+    /** Of the last one to two minutes. */
+    readonly codes: Readonly<Record<string, number>>;
+  }[];
+  readonly coverage: Coverage;
+}
+
 export interface Finding {
   readonly severity: 'error' | 'warning' | 'info';
   readonly code: string;

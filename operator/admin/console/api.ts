@@ -23,6 +23,7 @@ import type {
 } from './api-features.ts';
 import type {
   Coverage,
+  EndpointListing,
   Finding,
   Health,
   Listing,
@@ -57,6 +58,11 @@ export interface ConsoleReads {
   };
   /** `id` is the id of a node, or `all` for all traffic that the user may see. */
   '/api/figures': { query: { id: string }; response: NodeStats };
+  /** `id` is the id of a route. */
+  '/api/endpoints': {
+    query: { id: string; sort?: 'requests' | 'latency' | 'failures'; window?: WindowName };
+    response: EndpointListing;
+  };
   '/api/routes': { query: ListQuery & { idle?: IdleRoutes }; response: RouteListing };
   '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
   '/api/object': { query: ObjectRef; response: ObjectDetail };

@@ -1,10 +1,10 @@
 // The status of objects in the format of Easegress's `GET /status/objects`. The stats of all proxies are merged, so
 // there is one member.
 
-import { statsId, maxNames } from '#proxy/common/contract/reports/traffic.ts';
+import { statsId, maxNames, parseEndpointPart } from '#proxy/common/contract/reports/traffic.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { sumStats, type TrafficStats } from './stats.ts';
-import { readStats } from './read-stats.ts';
+import { readEndpoints, readStats } from './read-stats.ts';
 import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
 import type { ReadOptions, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
@@ -33,7 +33,7 @@ export interface MemberStatus {
 
 /** Easegress's default member name. */
 const defaultMember = 'eg-default-name';
-const busiestRoutes = 10;
+const topCount = 10;
 
 /** Keyed by `eg-traffic-NAMESPACE/NAME/MEMBER`, as in Easegress. Objects that do not exist are left out. */
 export async function objectStatuses(
@@ -103,15 +103,38 @@ function trafficIds(own: readonly AnyUnit[]): string[] {
 
 async function serverStatus(askFleet: AskFleet, { units, own, stats }: Parts, error: string) {
   const all = sumStats(trafficIds(own).flatMap((id) => stats.get(id) ?? []));
-  const rules = own.filter(({ kind }) => kind === 'rule').map(({ name }) => name);
   const isIdle = all === null || all.rates.m15.requests === 0;
-  const query = { kinds: ['route' as const], under: rules.slice(0, maxNames), limit: busiestRoutes };
-  const topN = (isIdle ? [] : (await readStats(askFleet, query)).rows).map((route) => {
+  const topN = isIdle ? [] : await topPaths(askFleet, units, own);
+  const isRunning = own.some(({ kind }) => kind === 'owner' || kind === 'rule');
+  return { state: isRunning ? 'running' : 'failed', ...(error === '' ? {} : { error }), ...statOf(all), topN };
+}
+
+/** The busiest, slowest and most failing endpoints, the busiest first. If proxies count no endpoints, the busiest routes. */
+async function topPaths(askFleet: AskFleet, units: Units, own: readonly AnyUnit[]) {
+  const isParent = ({ kind, name }: AnyUnit): boolean =>
+    kind === 'rule' || (kind === 'owner' && scopeOfUnit(name) !== 'Ingress');
+  const query = {
+    under: own
+      .filter(isParent)
+      .map(({ name }) => name)
+      .slice(0, maxNames),
+    limit: topCount,
+  };
+  const sorts = ['requests', 'latency', 'failures'] as const;
+  const lists = await Promise.all(sorts.map((sort) => readEndpoints(askFleet, { ...query, sort })));
+  const endpoints = new Map(lists.flatMap(({ rows }) => rows).map((row) => [row.id, row]));
+  if (endpoints.size > 0) {
+    return [...endpoints.values()]
+      .toSorted((a, b) => b.rates.m1.requests - a.rates.m1.requests)
+      .map((row) => {
+        const [, method, path] = /^(?:([A-Z]+) )?(.*)$/s.exec(parseEndpointPart(row.part).endpoint) ?? [];
+        return { method, path, ...statOf(row) };
+      });
+  }
+  return (await readStats(askFleet, { ...query, kinds: ['route'] })).rows.map((route) => {
     const path = unitOf(units, route.unit, 'rule')?.content.paths[Number(route.part)];
     return { path: path === undefined ? route.id : pathPattern(path), ...statOf(route) };
   });
-  const isRunning = own.some(({ kind }) => kind === 'owner' || kind === 'rule');
-  return { state: isRunning ? 'running' : 'failed', ...(error === '' ? {} : { error }), ...statOf(all), topN };
 }
 
 /** Only filters with pools have a status. */

@@ -13,6 +13,7 @@ import type {
   UnitKind,
   OwnerContent,
 } from '#proxy/common/contract/units/units.ts';
+import { parseEndpointPart } from '#proxy/common/contract/reports/traffic.ts';
 import { keyOfUnit, parseEndpoints, portOfListener, unitName } from '#proxy/common/contract/units/names.ts';
 
 export type Units = ReadonlyMap<string, CompiledUnit>;
@@ -63,6 +64,12 @@ export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats
   if (unit?.kind === 'pipeline') return part === '' ? unit.content.title : part;
   if (unit?.kind === 'upstream') return part === '' ? unit.content.title : `${part} in ${unit.content.title}`;
   return id;
+}
+
+/** Such as `GET /api/orders/* in shop.test/*`. */
+export function endpointNameOf(units: Units, { unit, part }: Pick<TrafficStats, 'unit' | 'part'>): string {
+  const { route, endpoint } = parseEndpointPart(part);
+  return `${endpoint} in ${nameOf(units, { id: unit, unit, part: route })}`;
 }
 
 /** `TCP :5432` or `TLS db.test`. Null if the owner serves HTTP. */

@@ -5,14 +5,25 @@ import { z } from 'zod';
 import { reportedState, statesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { maxRows, type StatsKind } from '#proxy/common/contract/reports/traffic.ts';
 
-/** The tables of `top`, in the order in which a request passes their subjects. `calls` lists the calls within the mesh. */
-export const viewNames = ['listeners', 'hosts', 'routes', 'pipelines', 'filters', 'pools', 'servers', 'calls'] as const;
+/** The tables of `top`, in the order in which a request passes their subjects. `calls` lists the calls within the mesh, and `endpoints` divides routes by method and path. */
+export const viewNames = [
+  'listeners',
+  'hosts',
+  'routes',
+  'pipelines',
+  'filters',
+  'pools',
+  'servers',
+  'calls',
+  'endpoints',
+] as const;
 export type View = (typeof viewNames)[number];
 
 export const kindOfView: Readonly<Record<Exclude<View, 'calls'>, StatsKind>> = {
   listeners: 'listener',
   hosts: 'owner',
   routes: 'route',
+  endpoints: 'route',
   pipelines: 'pipeline',
   filters: 'filter',
   pools: 'pool',
@@ -147,6 +158,8 @@ export const topPage = z.object({
   broken: z.object({ objects: z.array(z.object({ object: objectKey, message: z.string() })), count: z.number() }),
   /** The states of running MQTT brokers. */
   brokers: z.array(reportedState),
+  /** The counts of the sales of WaitingRooms. */
+  sales: z.array(reportedState).default([]),
   /** The totals of the mesh, and the first few services with a fault or without a ready instance. */
   mesh: z
     .object({

@@ -3,7 +3,7 @@
 //   the routes that lead by failures, errors, latency and requests ─▶ symptoms.ts ─▶ one per pipeline ─▶ causes.ts
 
 import { ratesOf, type TrafficStats, type Rates } from './stats.ts';
-import { readStats, type FleetStats } from './read-stats.ts';
+import { readStats, wholeWindows, type FleetStats } from './read-stats.ts';
 import { readAnswers, type AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
 import {
   failuresAnswer,
@@ -11,7 +11,7 @@ import {
   type FailuresInput,
   type SeenRequest,
 } from '#proxy/common/contract/reports/seen-requests.ts';
-import { maxRows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
+import { maxRows, stepSeconds, type TrafficQuery } from '#proxy/common/contract/reports/traffic.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { overloadKind } from '#proxy/common/contract/reports/live-state.ts';
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
@@ -44,7 +44,7 @@ const changeSeconds = 60;
 export async function readProblems(sources: ProblemSources, scope: Scope | null): Promise<Problem[]> {
   const { askFleet, units } = sources;
   const lists = await Promise.all(
-    sortNames.map((sort) => readRows(askFleet, scope, { kind: 'route', sort, limit: candidates })),
+    sortNames.map((sort) => readRows(askFleet, scope, { kind: 'route', sort, limit: candidates, ...wholeWindows })),
   );
   const routes = new Map(lists.flatMap(({ rows }) => rows).map((row) => [row.id, row]));
   const suspects = [...routes.values()]
@@ -80,7 +80,7 @@ export async function readProblems(sources: ProblemSources, scope: Scope | null)
 /** Requests that reach no route only show at their listener, as after the deletion of an Ingress. */
 async function readUnrouted({ askFleet, units }: ProblemSources, routes: readonly TrafficStats[]): Promise<Problem[]> {
   const refusalsOf = ({ m1 }: Rates): number => m1.errors - m1.failures;
-  const { rows } = await readListeners(askFleet);
+  const { rows } = await readListeners(askFleet, wholeWindows);
   const found = rows.flatMap((listener) => {
     const onIt = routes.flatMap(({ row }) => row.rates.filter(([from]) => from === listener.id));
     const symptom = refusalsOf(ratesOf(onIt)) < refusalsOf(listener.rates) / 2 ? refusingMore(listener) : null;
@@ -108,9 +108,9 @@ async function readUnrouted({ askFleet, units }: ProblemSources, routes: readonl
   });
 }
 
-/** The totals ask the same question, so they share the answer. */
-export function readListeners(askFleet: AskFleet): Promise<FleetStats> {
-  return readStats(askFleet, { kinds: ['listener'], limit: maxRows, history: true });
+/** The totals usually ask the same question, so they share the answer. */
+export function readListeners(askFleet: AskFleet, span: Pick<TrafficQuery, 'sinceSeconds'> = {}): Promise<FleetStats> {
+  return readStats(askFleet, { kinds: ['listener'], limit: maxRows, history: true, ...span });
 }
 
 /**
@@ -123,7 +123,15 @@ async function readBelow({ askFleet, units }: ProblemSources, suspects: readonly
       const under = pipelinesOfRoute(units, route).flatMap((pipeline) => [pipeline.name, ...unitReferences(pipeline)]);
       if (under.length === 0) return [];
       const sort = isFailure(kind) ? 'failures' : kind === 'refusing' ? 'errors' : 'latency';
-      return (await readStats(askFleet, { kinds: ['filter', 'pool', 'endpoint'], under, sort, limit: maxRows })).rows;
+      return (
+        await readStats(askFleet, {
+          kinds: ['filter', 'pool', 'endpoint'],
+          under,
+          sort,
+          limit: maxRows,
+          ...wholeWindows,
+        })
+      ).rows;
     }),
   );
   return [...new Map(parts.flat().map((row) => [row.id, row])).values()];

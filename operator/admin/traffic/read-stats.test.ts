@@ -41,7 +41,8 @@ function fleetOf(proxies = 1, budgetBytes = 64 * 1024 * 1024) {
           .map((table) => answerTraffic({ table, series }, query as FullQuery) as T),
       ),
   });
-  const askFleet: AskFleet = async (_, input) => {
+  const askFleet: AskFleet = async (question, input) => {
+    if (question !== 'traffic') return { answers: [], missing: [] };
     const values = await Promise.all(Array.from({ length: proxies }, (_one, at) => trafficOf(threadsOf(at), input)));
     const proxy = { proxy: 'p', session: '', replica: '', build: '', protocol: '' };
     return { answers: values.map((value) => ({ ...proxy, value })), missing: [] };

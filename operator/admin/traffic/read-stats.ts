@@ -2,6 +2,8 @@
 
 import { gatherTraffic } from '#proxy/common/contract/reports/traffic-merge.ts';
 import {
+  endpointsQuestion,
+  rateWindows,
   trafficAnswer,
   trafficQuery,
   trafficQuestion,
@@ -15,6 +17,7 @@ import {
   type FleetAnswers,
   type MissingAnswer,
 } from '#operator/fleet/publish/ask-fleet.ts';
+import { readGoneProxies } from './gone-proxies.ts';
 import { statsOf, type TrafficStats } from './stats.ts';
 
 /** How much of the fleet a result covers. */
@@ -38,21 +41,39 @@ const results = new WeakMap<FleetAnswers, Promise<FleetStats>>();
 const validated = new WeakMap<FleetAnswers, FleetAnswers<TrafficAnswer>>();
 
 /** Throws only if the query exceeds the bounds of `trafficQuery`. Callers may share a result and must not change it. */
-export async function readStats(askFleet: AskFleet, input: TrafficQuery = {}): Promise<FleetStats> {
-  const query = trafficQuery.parse(input);
-  if (query.names !== undefined) return gather(askFleet, query);
-  const first = await askFleet(trafficQuestion, query);
-  const ask: AskFleet = (question, next) => (next === query ? Promise.resolve(first) : askFleet(question, next));
-  const result = results.get(first) ?? gather(ask, query);
+export async function readStats(
+  askFleet: AskFleet,
+  input: TrafficQuery = {},
+  question = trafficQuestion,
+): Promise<FleetStats> {
+  const query = trafficQuery.parse({ ...input, sinceSeconds: input.sinceSeconds ?? (await completeSeconds(askFleet)) });
+  if (query.names !== undefined) return gather(askFleet, question, query);
+  const first = await askFleet(question, query);
+  const ask: AskFleet = (_, next) => (next === query ? Promise.resolve(first) : askFleet(question, next));
+  const result = results.get(first) ?? gather(ask, question, query);
   results.set(first, result);
   return result;
 }
 
-async function gather(askFleet: AskFleet, query: FullQuery): Promise<FleetStats> {
+/** Like readStats(), for the endpoints of routes. */
+export function readEndpoints(askFleet: AskFleet, input: TrafficQuery): Promise<FleetStats> {
+  return readStats(askFleet, input, endpointsQuestion);
+}
+
+/** For a reader that looks for past trouble, and prefers rates that are too low to a shorter window. */
+export const wholeWindows = { sinceSeconds: rateWindows.m15 } as const;
+
+/** A proxy takes its counts with it. So only the time since the last one has left gives the fleet's true rates. */
+async function completeSeconds(askFleet: AskFleet): Promise<number> {
+  const [last] = await readGoneProxies(askFleet);
+  return Math.max(1, last?.secondsAgo ?? wholeWindows.sinceSeconds);
+}
+
+async function gather(askFleet: AskFleet, question: string, query: FullQuery): Promise<FleetStats> {
   const missing = new Map<string, MissingAnswer>();
   let proxies = 0;
   const ask = async (next: FullQuery): Promise<TrafficAnswer[]> => {
-    const raw = await askFleet(trafficQuestion, next);
+    const raw = await askFleet(question, next);
     const read = validated.get(raw) ?? readAnswers(raw, trafficAnswer);
     validated.set(raw, read);
     for (const one of read.missing) missing.set(one.who, one);

@@ -6,15 +6,16 @@ import type { ObjectStatus } from '#operator/control/status/object-status.ts';
 import type { Store } from '#operator/control/store.ts';
 import { lacksDegraded, overloadKind, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
-import { stepSeconds, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
+import { endpointsQuestion, stepSeconds, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { faultIn, faultOfUnit } from './fault.ts';
 import { readGoneProxies } from './gone-proxies.ts';
+import { wholeWindows } from './read-stats.ts';
 import { readMesh } from './mesh.ts';
 import { readCalls } from './mesh-calls.ts';
 import { withConsoleLabels } from './label-page.ts';
-import { nameOf, objectOf, type Units } from './names.ts';
+import { endpointNameOf, nameOf, objectOf, type Units } from './names.ts';
 import { kindOfView, type MeshCall, topQuery, type TopPage, type TopQuery, type Traffic } from './page.ts';
 import { candidates, readListeners, readProblems } from './problems.ts';
 import type { ChangeHistory } from '#operator/control/changes/history.ts';
@@ -48,18 +49,21 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
   const unanswered: MissingAnswer[] = [];
   const askFleet: AskFleet = async (question, given) => {
     const result = await sources.askFleet(question, given);
-    if (question === trafficQuestion) unanswered.push(...result.missing);
+    if (question === trafficQuestion || question === endpointsQuestion) unanswered.push(...result.missing);
     return result;
   };
+  const isEndpoints = query.view === 'endpoints';
   const faultOf = (unit: string): string => faultOfUnit(units, statuses.all, unit);
   const [listeners, table, problems, live, mesh, gone, busiest] = await Promise.all([
     readListeners(askFleet),
-    query.view === 'calls' ? noRows : readRows(askFleet, scope, { ...query, kind: kindOfView[query.view] }),
+    query.view === 'calls'
+      ? noRows
+      : readRows(askFleet, scope, { ...query, kind: kindOfView[query.view], isEndpoints }),
     readProblems({ askFleet, units, changes, faultOf }, scope),
     sources.readStates(),
     readTopMesh(askFleet, units, query),
     readGoneProxies(askFleet),
-    readRows(askFleet, scope, { kind: 'route', sort: 'requests', limit: candidates }),
+    readRows(askFleet, scope, { kind: 'route', sort: 'requests', limit: candidates, ...wholeWindows }),
   ]);
   const active = busiest.rows.filter(({ rates }) => rates.m15.requests > 0).length;
   const total = sumStats(listeners.rows);
@@ -80,11 +84,12 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     activeRoutes: active === 0 ? 'none' : active < candidates ? 'few' : 'many',
     live: { ...live, states: states.filter(({ degraded }) => degraded), truncated: lacksDegraded(live) },
     brokers: states.filter(({ kind, degraded }) => kind === 'broker' && !degraded),
+    sales: states.filter(({ kind, degraded }) => kind === 'sale' && !degraded),
     mesh,
     broken: brokenOf(sources, matches),
     rows: table.rows.map((row) => ({
       id: row.id,
-      name: nameOf(units, row),
+      name: isEndpoints ? endpointNameOf(units, row) : nameOf(units, row),
       object: objectOf(units, row.unit),
       ...trafficOf(row),
     })),

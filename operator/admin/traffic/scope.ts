@@ -3,9 +3,15 @@
 
 import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { TrafficStats } from './stats.ts';
-import { readStats, type FleetStats } from './read-stats.ts';
+import { readEndpoints, readStats, type FleetStats } from './read-stats.ts';
 import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
-import { maxNames, maxRows, type StatsKind, type FullQuery } from '#proxy/common/contract/reports/traffic.ts';
+import {
+  maxNames,
+  maxRows,
+  type StatsKind,
+  type FullQuery,
+  type TrafficQuery,
+} from '#proxy/common/contract/reports/traffic.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit, Origin } from '#proxy/common/contract/units/units.ts';
 import { unitOf, type Units } from './names.ts';
@@ -69,26 +75,29 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
       endpoint: referredBy(pipelines, 'upstream'),
     },
     hasRoute: ({ unit, part, row }) => {
-      const path = unitOf(units, unit, 'rule')?.content.paths[Number(part)];
+      const path = unitOf(units, unit, 'rule')?.content.paths[Number.parseInt(part, 10)];
       const passed = [row.pipeline, ...pipelinesOf({ path })];
       return ownRules.has(unit) || covered.has(unit) || passed.some((name) => ownPipelines.has(name));
     },
   };
 }
 
-export interface RowsQuery extends Pick<FullQuery, 'sort' | 'limit'> {
+export interface RowsQuery extends Pick<FullQuery, 'sort' | 'limit' | 'sinceSeconds'> {
   readonly kind: StatsKind;
+  /** With the kind `route`: asks for the endpoints of routes instead. */
+  readonly isEndpoints?: boolean;
 }
 
 /** The top rows of one kind, with their history. */
 export async function readRows(askFleet: AskFleet, scope: Scope | null, query: RowsQuery): Promise<FleetStats> {
-  const { kind, sort, limit } = query;
-  if (scope === null) return readStats(askFleet, { kinds: [kind], sort, limit, history: true });
+  const { kind, sort, limit, sinceSeconds, isEndpoints = false } = query;
+  const read = (input: TrafficQuery) => (isEndpoints ? readEndpoints : readStats)(askFleet, { ...input, sinceSeconds });
+  if (scope === null) return read({ kinds: [kind], sort, limit, history: true });
   // Find the top rows first, without their history. A large scope takes several questions.
   const under = scope.under[kind];
   const parts = await Promise.all(
     Array.from({ length: Math.max(1, Math.ceil(under.length / maxNames)) }, (_, part) =>
-      readStats(askFleet, {
+      read({
         kinds: [kind],
         under: under.slice(part * maxNames, (part + 1) * maxNames),
         sort,
@@ -103,7 +112,7 @@ export async function readRows(askFleet: AskFleet, scope: Scope | null, query: R
     .filter((row) => kind !== 'route' || scope.hasRoute(row))
     .toSorted((a, b) => scoreOf(b, 'm1') - scoreOf(a, 'm1') || scoreOf(b, 'm15') - scoreOf(a, 'm15'));
   const names = found.slice(0, limit).map(({ id }) => id);
-  const { rows, ...coverage } = await readStats(askFleet, { names, history: true });
+  const { rows, ...coverage } = await read({ names, history: true });
   return {
     ...coverage,
     rows: rows.toSorted((a, b) => names.indexOf(a.id) - names.indexOf(b.id)),

@@ -44,6 +44,7 @@ const page: TopPage = {
   live: { proxies: 1, states: [], truncated: false },
   broken: { objects: [], count: 0 },
   brokers: [],
+  sales: [],
   mesh: null,
   rows: Array.from({ length: 50 }, (_, index) => rowOf(index)),
   isCut: false,

@@ -69,6 +69,7 @@ export function problemLines(page: TopPage, now: number): Line[] {
       `proxy ${proxy} disconnected at ${timeOf(now, secondsAgo)}; its requests are no longer in the statistics`,
   );
   const brokers = stateLines({ states: page.brokers, proxies: 1, truncated: false }, now);
+  const sales = [...new Set(stateLines({ states: page.sales, proxies: 1, truncated: false }, now))];
   const linesOfStates = (isOverload: boolean): string[] => {
     const some = live.states.filter(({ kind }) => (kind === overloadKind) === isOverload);
     return stateLines({ ...live, states: some, truncated: false }, now);
@@ -103,6 +104,7 @@ export function problemLines(page: TopPage, now: number): Line[] {
     ...shortened(brokers, brokers.length, 'are listed by `easegress status --debug`').map((text) =>
       labelled('MQTT', text),
     ),
+    ...shortened(sales, sales.length, 'are listed by `easegress status --debug`').map((text) => labelled('SALE', text)),
   ];
 }
 

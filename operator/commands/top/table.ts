@@ -133,16 +133,14 @@ function labelOf(key: (typeof percentiles)[number]): string {
   return key === 'p999' ? 'p99.9' : key;
 }
 
-/** The most frequent first. */
+/** The most frequent first. Beyond `limit`, only 5xx statuses are listed, and `…` stands for the other codes. */
 function codesOf({ codes }: TopRow, limit: number): string {
   const all = Object.entries(codes).toSorted((a, b) => b[1] - a[1]);
   const total = all.reduce((sum, [, count]) => sum + count, 0);
-  return (
-    all
-      .slice(0, limit)
-      .map(([code, count]) => `${code === '0' ? 'none' : code}:${percent(count, total)}`)
-      .join(' ') || '-'
-  );
+  const listed = all
+    .filter(([code], rank) => rank < limit || Number(code) >= 500)
+    .map(([code, count]) => `${code === '0' ? 'none' : code}:${percent(count, total)}`);
+  return [...listed, ...(listed.length < all.length ? ['…'] : [])].join(' ') || '-';
 }
 
 /** One bar per minute, scaled to the row's maximum. */

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { operationIdSlot } from '#proxy/pipeline/record-slots.ts';
+import { apiOperationSlot } from '#proxy/pipeline/record-slots.ts';
 import { readApi } from '#operator/features/openapi/compile/read-api.ts';
 import { keywords } from '#proxy/common/contract/api-rules.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
@@ -221,7 +221,7 @@ it.each([
 ])('with slashes in parameters and `passPaths`, takes %s for "%s"', (line, expected) => {
   const [method = '', target] = line.split(' ');
   const run = wide.send(target, { method });
-  expect(run.response?.status ?? run.ctx.get(operationIdSlot)).toBe(expected);
+  expect(run.response?.status ?? run.ctx.get(apiOperationSlot)?.id ?? '').toBe(expected);
 });
 
 it('passes no spelling of a closed path as an open or an unlisted one', async () => {
@@ -268,7 +268,7 @@ it.each([
   ]);
   for (const ordered of [paths, paths.toReversed()]) {
     const run = benchOf({ paths: Object.fromEntries(ordered) }).send(target, { method });
-    expect(run.response?.status ?? run.ctx.get(operationIdSlot)).toBe(expected);
+    expect(run.response?.status ?? run.ctx.get(apiOperationSlot)?.id ?? '').toBe(expected);
   }
 });
 

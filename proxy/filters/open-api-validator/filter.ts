@@ -20,7 +20,7 @@ import {
 import { withRequestBody } from '#proxy/pipeline/later.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { claimsOfVerified, claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
-import { operationIdSlot } from '#proxy/pipeline/record-slots.ts';
+import { apiOperationSlot } from '#proxy/pipeline/record-slots.ts';
 import { bodyError, bodyErrors, bodySchema } from './body.ts';
 import { Schemas } from './json-schema/schemas.ts';
 import { StepLimitExceeded, Validation } from './json-schema/validation.ts';
@@ -86,7 +86,7 @@ class OpenApiValidator implements FilterInstance<Result> {
       return verifiedSchemes === undefined ? this.conclude(ctx, match) : this.refuse(ctx, match);
     }
     if (announced !== undefined) return '';
-    ctx.set(operationIdSlot, match.operation.id);
+    ctx.set(apiOperationSlot, match.operation);
     const closed = verifiedSchemes === undefined ? null : securityProblem(match.operation, this.spec, request);
     return closed === null ? this.check(ctx, request, match) : this.refuse(ctx, closed);
   }

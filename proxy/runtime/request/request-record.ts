@@ -9,7 +9,7 @@ import type { Refusal } from './own-response.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { withRemedy } from '#proxy/upstream/remedies.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
-import { consumerNameSlot, isLoggedSlot, operationIdSlot, operationsSlot } from '#proxy/pipeline/record-slots.ts';
+import { apiOperationSlot, consumerNameSlot, isLoggedSlot, operationsSlot } from '#proxy/pipeline/record-slots.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 import type { RequestOutcome } from './request-outcome.ts';
 import type { RequestRoute } from './request-route.ts';
@@ -40,6 +40,7 @@ export function recordOf(run: FinishedRequest, sent: Outcome): RequestRecord {
   const endedAt = listener.now();
   const durationMs = endedAt - exchange.startedAt;
   const status = sent.status === 0 && sent.error?.code === 'ClientAbort' ? 499 : sent.status;
+  const apiOperation = ctx?.get(apiOperationSlot);
   const record: RequestRecord = {
     listener: listener.name,
     owner: route.owner,
@@ -80,7 +81,8 @@ export function recordOf(run: FinishedRequest, sent: Outcome): RequestRecord {
     tags: ctx?.shared.tags ?? noTags,
     consumer: ctx?.get(consumerNameSlot),
     user: ctx?.shared.login?.loggedUser,
-    operationId: ctx?.get(operationIdSlot),
+    operationId: apiOperation?.id,
+    operationPath: apiOperation?.paths[0],
     operations: ctx?.get(operationsSlot) ?? null,
     counted: run.counted,
     isLogged: ctx?.get(isLoggedSlot) ?? true,

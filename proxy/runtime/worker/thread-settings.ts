@@ -56,6 +56,7 @@ export interface ThreadSettings extends AccessLogStart, Locality {
   readonly limits?: Partial<ConnectionLimits>;
   readonly easegressMetrics?: boolean;
   readonly nginxMetrics?: boolean;
+  readonly endpointStats?: boolean;
   readonly hooks?: RequestHooks;
 }
 

@@ -74,6 +74,7 @@ export function assemblePlane(
   const figures = openStats({
     series,
     memoryBudget: start.memoryBudget,
+    countsEndpoints: start.endpointStats,
     now: monotonicNow,
     timer: runInBackground,
   });
@@ -223,6 +224,7 @@ export function assemblePlane(
     takeTable: (id, table) => tables.take(id, table),
     answers: Object.assign(thread.answers, requests.answers, plane.answers, {
       traffic: figures.answer,
+      endpoints: figures.endpoints,
       hostTraffic: figures.hostTraffic,
     }),
     reopenLog: () => accessLog.reopen(),

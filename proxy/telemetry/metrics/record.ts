@@ -82,6 +82,8 @@ export interface RequestRecord {
   /** The name of the Consumer, and the ID of the OpenAPI operation. Absent or `` if there is none. */
   consumer?: string | undefined;
   operationId?: string | undefined;
+  /** The template of that operation's path, such as `/orders/{id}`. */
+  operationPath?: string | undefined;
   /** The verified user, if a filter has `logUser`. It is personal data, so only the access log gets it. */
   user?: string | undefined;
   operations?: readonly Operation[] | null;

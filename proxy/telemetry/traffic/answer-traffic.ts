@@ -48,7 +48,7 @@ export async function answerTraffic(sources: TrafficSources, query: FullQuery): 
     const row = rowOf(id, sources, query);
     if (row !== null) rows.push(row);
   }
-  return { rows, isCut, isPartial: table.isPartial };
+  return { rows, isCut, isPartial: table.isPartial, spanSeconds: table.spanOf(query) };
 }
 
 /** The IDs of the highest-ranked meters of each kind. */
@@ -64,7 +64,7 @@ async function select(table: MeterTable, query: FullQuery): Promise<{ names: str
     const same = kind === 'route' ? siblingsOf(table.find(unit, meter.name.part)) : [meter];
     if (same.length > 1 && list.hasSeen(same[0])) return;
     const rate = (window: RateWindow, column: number): number =>
-      same.reduce((sum, one) => sum + one.rate(now, window, column), 0);
+      same.reduce((sum, one) => sum + one.rate(now, window, column, query.sinceSeconds), 0);
     list.offer(meter, scoreOf(sort, rate));
   });
   const names = [...lists.values()].flatMap((list) => list.best().map(({ name }) => statsId(name.unit, name.part)));

@@ -14,6 +14,7 @@ import {
   type RequestRecord,
 } from '#proxy/telemetry/metrics/record.ts';
 import { isUpstreamOf } from '#proxy/common/contract/units/names.ts';
+import { EndpointTree, unroutedRequests } from './endpoint-tree.ts';
 import type { HostTrafficTable } from './host-traffic.ts';
 import type { MeterTable } from './meter-table.ts';
 import type { TrafficMeter, Sample } from './meter.ts';
@@ -26,6 +27,7 @@ export class TrafficCounter implements RequestObserver {
   readonly openRequests: RequestObserver['openRequests'];
   private readonly table: MeterTable;
   private readonly hosts: HostTrafficTable | null;
+  private readonly countsEndpoints: boolean;
   /** Reused for every sample. */
   private readonly sample: Sample = {
     step: 0,
@@ -38,7 +40,8 @@ export class TrafficCounter implements RequestObserver {
     bytesOut: 0,
   };
 
-  constructor(table: MeterTable, hosts: HostTrafficTable | null = null) {
+  constructor(table: MeterTable, hosts: HostTrafficTable | null = null, countsEndpoints = false) {
+    this.countsEndpoints = countsEndpoints;
     this.table = table;
     this.hosts = hosts;
     this.openRequests = hosts?.openRequests;
@@ -60,6 +63,7 @@ export class TrafficCounter implements RequestObserver {
     if (record.owner !== '') this.addToUnit('owner', record.owner, record.listener);
     const route = this.addToRoute(record);
     this.addToHost(record, route, now * stepSeconds);
+    if (this.countsEndpoints) this.addToEndpoint(record, route);
     const responder = earlyResponder(record);
     if (record.pipeline !== '' && responder === '') this.addToUnit('pipeline', record.pipeline, '');
     const { errors, failures } = sample;
@@ -109,6 +113,15 @@ export class TrafficCounter implements RequestObserver {
   private addToHost(record: RequestRecord, route: TrafficMeter | null, seconds: number): void {
     const host = this.hosts?.add(record, seconds, route?.host) ?? null;
     if (route !== null) route.host = host;
+  }
+
+  private addToEndpoint(record: RequestRecord, route: TrafficMeter | null): void {
+    const { table, sample } = this;
+    // Connections of TCP routes, and requests that could not be read, have no path.
+    if (record.target.charCodeAt(0) !== 0x2f) return;
+    if (route !== null) return (route.endpoints ??= new EndpointTree()).add(record, sample, table.endpointRoom);
+    const parent = record.pathIndex < 0 ? table.find(record.owner || record.listener, '') : null;
+    if (parent !== null) (parent.endpoints ??= new EndpointTree()).addTo(unroutedRequests, sample, table.endpointRoom);
   }
 
   private addToUnit(kind: StatsKind, unit: string, from: string): void {

@@ -3,8 +3,14 @@
 // Near the memory budget, the quietest meters are dropped.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { column, historySteps, rateWindows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
-import { TrafficMeter, type MeterName } from './meter.ts';
+import {
+  column,
+  type FullQuery,
+  historySteps,
+  rateWindows,
+  stepSeconds,
+} from '#proxy/common/contract/reports/traffic.ts';
+import { type EndpointRoom, TrafficMeter, type MeterName } from './meter.ts';
 
 export interface MeterTableDeps {
   /** Monotonic milliseconds. The wall clock is never used, so setting it does not affect the stats. */
@@ -31,6 +37,8 @@ const newMeterBytes = 900;
 const metersPerTurn = 1_000;
 
 export class MeterTable {
+  /** Endpoints have a further quarter of the budget, so they never displace another meter. */
+  readonly endpointRoom: EndpointRoom;
   private readonly deps: MeterTableDeps;
   private readonly entries = new Map<string, Entry>();
   private readonly startedAt: number;
@@ -41,6 +49,7 @@ export class MeterTable {
 
   constructor(deps: MeterTableDeps) {
     this.deps = deps;
+    this.endpointRoom = { bytes: 0, maxBytes: deps.budgetBytes / 4 };
     this.startedAt = deps.now();
     deps.counted(0, 0);
   }
@@ -50,6 +59,11 @@ export class MeterTable {
    */
   now(ms = this.deps.now()): number {
     return (ms - this.startedAt) / (stepSeconds * 1000);
+  }
+
+  /** The seconds that the rates of an answer cover at most. */
+  spanOf({ sinceSeconds = Infinity }: FullQuery): number {
+    return Math.min(sinceSeconds, this.now() * stepSeconds);
   }
 
   /** Some requests of the last 15 minutes are missing for lack of memory. */
@@ -118,6 +132,7 @@ export class MeterTable {
       for (const first of parts instanceof Map ? parts.values() : [parts]) {
         for (let meter: TrafficMeter | null = first; meter !== null; meter = meter.sibling, visited++)
           visitor(meter, now);
+        visited += first?.endpoints?.endpoints.length ?? 0;
       }
       if (visited < metersPerTurn) continue;
       visited = 0;
@@ -128,17 +143,19 @@ export class MeterTable {
 
   /** Frees expired data and measures the rest. Runs every step while there are meters. */
   async sweep(): Promise<void> {
-    const before = this.bytes;
-    let bytes = 0;
+    const [before, endpointsBefore] = [this.bytes, this.endpointRoom.bytes];
+    let [bytes, endpointBytes] = [0, 0];
     await this.visit((meter, now) => {
       if (this.hasEnded(meter, now)) return this.remove(meter);
       meter.expire(now);
       bytes += meter.bytes;
+      endpointBytes += meter.endpoints?.sweep(now, Math.floor(now) - historySteps) ?? 0;
     });
     // Meters created during the sweep may count twice until the next sweep.
     this.bytes += bytes - before;
+    this.endpointRoom.bytes += endpointBytes - endpointsBefore;
     if (this.bytes > this.deps.budgetBytes * 0.95) await this.dropQuietest();
-    this.deps.counted(this.bytes, this.dropped);
+    this.deps.counted(this.bytes + this.endpointRoom.bytes, this.dropped);
     this.dropped = 0;
   }
 

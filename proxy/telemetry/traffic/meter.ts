@@ -7,7 +7,7 @@ import { histogramOf } from '#proxy/common/contract/reports/histogram.ts';
 import {
   columnCount,
   historySteps,
-  rateWindows,
+  secondsOf,
   stepSeconds,
   windowNames,
   type FullQuery,
@@ -15,6 +15,7 @@ import {
   type RateWindow,
   type TrafficRow,
 } from '#proxy/common/contract/reports/traffic.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { HostCounts } from './host-counts.ts';
 import { PastLatency } from './past-latency.ts';
 import { TrafficPeriod, type Code } from './period.ts';
@@ -45,6 +46,31 @@ export interface MeterName {
   pipeline: string;
 }
 
+/** The memory that the endpoints of a thread use, apart from that of the other meters. */
+export interface EndpointRoom {
+  bytes: number;
+  readonly maxBytes: number;
+}
+
+export interface Endpoint {
+  /** Empty if the endpoint stands for many paths and methods. */
+  method: string;
+  /** An OpenAPI template, or a name in brackets, is a text instead. */
+  path: readonly string[] | string;
+  hasSucceeded: boolean;
+  readonly meter: TrafficMeter;
+}
+
+/** The endpoints of a route, such as `GET /api/orders/*`. endpoint-tree.ts finds them. */
+export interface EndpointMeters {
+  readonly endpoints: readonly Endpoint[];
+  add(record: RequestRecord, sample: Sample, room: EndpointRoom): void;
+  /** Counts a request under a name that stands for many paths and methods. */
+  addTo(name: string, sample: Sample, room: EndpointRoom): void;
+  /** Drops the endpoints whose last request is before `oldestStep`. Returns the memory of the others. */
+  sweep(now: number, oldestStep: number): number;
+}
+
 const stepsPerPeriod = 4;
 /** A stored step consists of its number and its columns. */
 const stride = 1 + columnCount;
@@ -59,6 +85,8 @@ export class TrafficMeter {
    * For a route: the counts by host of its last request. Most requests have the same host, and so need no lookup.
    */
   host: HostCounts | null = null;
+  /** For a route. An owner or a listener only has the endpoint of requests without a route. */
+  endpoints: EndpointMeters | null = null;
   /** For the first meter of a route that has been removed: a text that identifies the route, should it come back. */
   removedRoute = '';
   /** The step of the last request, and its columns. */
@@ -89,7 +117,7 @@ export class TrafficMeter {
   /** Estimated memory use, including the meter's entry in the table. */
   get bytes(): number {
     const steps = this.steps === noSteps ? 0 : 200 + this.steps.byteLength;
-    return 448 + steps + (this.past?.bytes ?? 0) + (this.period?.bytes ?? 0) + (this.previous?.bytes ?? 0);
+    return 456 + steps + (this.past?.bytes ?? 0) + (this.period?.bytes ?? 0) + (this.previous?.bytes ?? 0);
   }
 
   add(sample: Sample): void {
@@ -114,18 +142,14 @@ export class TrafficMeter {
     this.period = null;
   }
 
-  /** The rate per second. If the thread is younger than the window, the sum is divided by the thread's age. */
-  rate(now: number, window: RateWindow, column: number): number {
-    const length = rateWindows[window] / stepSeconds;
-    const current = Math.floor(now);
-    let sum = this.lastColumn(column) * shareOf(current - this.step, length, now);
+  /** The rate per second. The window is cut to `sinceSeconds`, and to the age of the thread. */
+  rate(now: number, window: RateWindow, column: number, sinceSeconds = Infinity): number {
+    const start = now - secondsOf(window, sinceSeconds) / stepSeconds;
+    let sum = this.lastColumn(column) * shareOf(this.step, start, now);
     const { steps } = this;
-    for (let at = this.used - stride; at >= 0; at -= stride) {
-      const age = current - (steps[at] as number);
-      if (age > length) break;
-      sum += (steps[at + 1 + column] as number) * shareOf(age, length, now);
-    }
-    return sum / Math.max(1, Math.min(length, now) * stepSeconds);
+    for (let at = this.used - stride; at >= 0 && (steps[at] as number) + 1 > start; at -= stride)
+      sum += (steps[at + 1 + column] as number) * shareOf(steps[at] as number, start, now);
+    return sum / secondsOf(window, Math.min(sinceSeconds, now * stepSeconds));
   }
 
   row(now: number, query: FullQuery): TrafficRow {
@@ -135,7 +159,9 @@ export class TrafficMeter {
     const periods = [this.period, this.previous].filter((period) => period !== null);
     const codes = new Map<string, number>();
     for (const period of periods) period.addCodesTo(codes);
-    const rates = windowNames.flatMap((window) => columns.map((column) => this.rate(now, window, column)));
+    const rates = windowNames.flatMap((window) =>
+      columns.map((column) => this.rate(now, window, column, query.sinceSeconds)),
+    );
     return {
       kind,
       unit,
@@ -222,10 +248,10 @@ export class TrafficMeter {
   }
 }
 
-/** The fraction of a step of this age that lies within a window of `length` steps. */
-function shareOf(age: number, length: number, now: number): number {
-  if (age < length) return 1;
-  return age === length ? 1 - (now % 1) : 0;
+/** The fraction of a step that lies between `start` and `now`. */
+function shareOf(step: number, start: number, now: number): number {
+  const end = Math.min(step + 1, now);
+  return start <= step ? 1 : Math.max(0, end - start) / (end - step);
 }
 
 function periodOf(step: number): number {

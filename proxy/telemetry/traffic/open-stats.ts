@@ -5,6 +5,7 @@ import { type FullQuery, stepSeconds, type TrafficAnswer } from '#proxy/common/c
 import { addToCell, threadCell, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import type { CompiledRule } from '#proxy/router/rule.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
+import { answerEndpoints } from './answer-endpoints.ts';
 import { answerTraffic } from './answer-traffic.ts';
 import { TrafficCounter } from './count-traffic.ts';
 import { followRoutes } from './follow-routes.ts';
@@ -14,6 +15,7 @@ import { MeterTable, type MeterTableDeps } from './meter-table.ts';
 export interface ThreadStats {
   readonly counter: RequestObserver;
   readonly answer: (query: FullQuery) => Promise<TrafficAnswer>;
+  readonly endpoints: (query: FullQuery) => Promise<TrafficAnswer>;
   readonly hostTraffic: (query: HostTrafficQuery) => HostTraffic[];
   readonly noteDeleted: (unit: string) => void;
   readonly rulesChanged: (before: readonly CompiledRule[], after: readonly CompiledRule[]) => void;
@@ -23,6 +25,7 @@ export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
   readonly series: SeriesPages;
   /** The thread's memory budget for clients, in bytes. Stats may use an additional quarter of that. */
   readonly memoryBudget?: number | undefined;
+  readonly countsEndpoints?: boolean | undefined;
 }
 
 export const maxStatsBytes = 64 * 1024 * 1024;
@@ -30,7 +33,8 @@ export const maxStatsBytes = 64 * 1024 * 1024;
 export const maxCountedHosts = 30_000;
 const hostBytes = 1_100;
 
-export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now, timer }: StatsDeps): ThreadStats {
+export function openStats(deps: StatsDeps): ThreadStats {
+  const { series, memoryBudget = Number.POSITIVE_INFINITY, countsEndpoints = true, now, timer } = deps;
   const { cells, base } = series.thread;
   const budgetBytes = Math.min(maxStatsBytes, memoryBudget / 4);
   const countDropped = (count: number): void => addToCell(series.thread, threadCell.statsDropped, count);
@@ -50,8 +54,9 @@ export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now
     dropped: countDropped,
   });
   return {
-    counter: new TrafficCounter(table, hosts),
+    counter: new TrafficCounter(table, hosts, countsEndpoints),
     answer: (query) => answerTraffic({ table, series }, query),
+    endpoints: (query) => answerEndpoints(table, query),
     hostTraffic: (query) => hosts.answer(query),
     noteDeleted: (unit) => table.noteDeleted(unit),
     rulesChanged: (before, after) => followRoutes(table, before, after),

@@ -121,7 +121,7 @@ describe('/status/objects/NAME', () => {
   const status = (name: string) => fetch(`http://127.0.0.1:${world.debugPorts[0]}/status/objects/${name}`);
 
   it("has Easegress's fields for an HTTPServer", async () => {
-    const topN = [{ path: '/home*', count: 4 }, { path: '/cart*', errCount: 3, m15ErrPercent: 1 }, {}, {}];
+    const topN = [{ method: 'GET', path: '/home', count: 4 }, { path: '/cart', errCount: 3, m15ErrPercent: 1 }, {}, {}];
     expect(await (await status('web')).json()).toMatchObject({
       'eg-traffic-default/web/eg-default-name': {
         spec: { kind: 'HTTPServer', name: 'web' },

@@ -17,6 +17,7 @@ import { listApiProblems } from './api-problems-view.ts';
 import { listHits } from './firewall-view.ts';
 import { listTroubles } from './troubles.ts';
 import { statsQuery, showStats } from './stats-views.ts';
+import { endpointsQuery, listEndpoints } from './endpoints-view.ts';
 import { listCertificates, listProxies, showOverview } from './fleet-views.ts';
 import { graphQuery, showGraph } from './graph-view.ts';
 import { consoleLimits } from '../limits.ts';
@@ -42,6 +43,7 @@ const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/overview': view(noQuery, showOverview),
   '/api/graph': view(graphQuery, showGraph),
   '/api/figures': view(statsQuery, showStats),
+  '/api/endpoints': view(endpointsQuery, listEndpoints),
   '/api/routes': view(routesQuery, listRoutes),
   '/api/objects': view(objectsQuery, listObjects),
   '/api/object': view(objectQuery, showObject),

@@ -10,6 +10,7 @@ import {
   statsId,
   statsKinds,
   scoreOf,
+  secondsOf,
   windowNames,
   type FullQuery,
   type RateWindow,
@@ -37,11 +38,11 @@ export async function gatherTraffic(ask: AskSources, query: FullQuery): Promise<
     rows.map((row) => exact.get(idOf(row)) ?? row),
     query,
   );
-  return { rows: best, isCut, isPartial: all.isPartial || again.isPartial };
+  return { ...all, rows: best, isCut, isPartial: all.isPartial || again.isPartial };
 }
 
 async function gatherByName(ask: AskSources, query: FullQuery, names: readonly string[]): Promise<TrafficAnswer> {
-  const { sort, history, pastLatency, limit } = query;
+  const { sort, history, pastLatency, limit, sinceSeconds } = query;
   const unique = [...new Set(names)];
   const answers: TrafficAnswer[] = [];
   for (let from = 0; from < unique.length; from += namesPerQuestion) {
@@ -53,6 +54,7 @@ async function gatherByName(ask: AskSources, query: FullQuery, names: readonly s
         limit,
         history,
         pastLatency,
+        sinceSeconds,
       })),
     );
   }
@@ -60,12 +62,22 @@ async function gatherByName(ask: AskSources, query: FullQuery, names: readonly s
   return { ...sum, isPartial: sum.isPartial || sum.isCut };
 }
 
+/** Adds the counts, and divides them once, by the time of the oldest source. A young source has had no earlier requests. */
 function sumOf(answers: readonly TrafficAnswer[]): TrafficAnswer {
+  const span = Math.max(0, ...answers.map(({ spanSeconds = Infinity }) => spanSeconds));
   return {
-    rows: mergeRows(answers.flatMap(({ rows }) => rows)),
+    rows: mergeRows(answers.flatMap((answer) => rowsOver(span, answer))),
+    ...(span < Infinity && { spanSeconds: span }),
     isCut: answers.some(({ isCut }) => isCut),
     isPartial: answers.some(({ isPartial }) => isPartial),
   };
+}
+
+function rowsOver(span: number, { rows, spanSeconds }: TrafficAnswer): readonly TrafficRow[] {
+  const factors = windowNames.map((window) => secondsOf(window, spanSeconds) / secondsOf(window, span));
+  if (factors.every((factor) => factor === 1)) return rows;
+  const scaled = (value: number, at: number): number => value * (factors[Math.floor(at / columnCount)] ?? 1);
+  return rows.map((row) => ({ ...row, rates: row.rates.map(([from, values]) => [from, values.map(scaled)]) }));
 }
 
 /** Adds up the rows that have the same id. */

@@ -6,6 +6,11 @@ import { z } from 'zod';
 import { bucketCount } from './histogram.ts';
 
 export const trafficQuestion = 'traffic';
+/**
+ * Has the same query and answer, for the endpoints of routes, such as `GET /api/orders/*`. Their rows have the kind `route`
+ * and a part from endpointPart(). `under` may also have the ids of routes.
+ */
+export const endpointsQuestion = 'endpoints';
 
 /** An owner is an HTTPServer or a host of Ingresses. A route is one path of a rule. */
 export const statsKinds = ['listener', 'owner', 'route', 'pipeline', 'filter', 'pool', 'endpoint'] as const;
@@ -44,6 +49,8 @@ export const trafficQuery = z.object({
   limit: z.int().min(1).max(maxRows).default(20),
   history: z.boolean().default(false),
   pastLatency: z.boolean().optional(),
+  /** Rates cover at most this many seconds. */
+  sinceSeconds: z.number().min(1).optional(),
 });
 export type TrafficQuery = z.input<typeof trafficQuery>;
 export type FullQuery = z.output<typeof trafficQuery>;
@@ -79,12 +86,29 @@ export const trafficAnswer = z.object({
   isCut: z.boolean(),
   /** Some requests are missing: a data thread did not answer, or had no memory left for stats. */
   isPartial: z.boolean(),
+  /** The counts of a longer window were divided by this time, such as the age of a young proxy. Absent = no limit. */
+  spanSeconds: amount.optional(),
 });
 export type TrafficAnswer = z.infer<typeof trafficAnswer>;
 
 /** The id of a row: the name of a unit, or `UNIT#PART`. */
 export function statsId(unit: string, part: string | number = ''): string {
   return part === '' ? unit : `${unit}#${part}`;
+}
+
+/** `route` is the part of the route's own row. It is empty for requests without a route, whose unit is an owner or a listener. */
+export function endpointPart(route: string, endpoint: string): string {
+  return `${route} ${endpoint}`;
+}
+
+export function parseEndpointPart(part: string): { readonly route: string; readonly endpoint: string } {
+  const at = part.indexOf(' ');
+  return { route: part.slice(0, at), endpoint: part.slice(at + 1) };
+}
+
+/** The seconds by which the counts of a window are divided. */
+export function secondsOf(window: RateWindow, spanSeconds = Infinity): number {
+  return Math.max(1, Math.min(rateWindows[window], spanSeconds));
 }
 
 /** Orders rows. The last 15 minutes break ties between rows that are equal in the last minute. */

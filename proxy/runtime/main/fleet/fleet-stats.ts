@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { hostTrafficQuestion } from '#proxy/common/contract/reports/host-traffic.ts';
 import { type ProcessLoad, processLoadQuestion } from '#proxy/common/contract/reports/process-load.ts';
-import { trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
+import { endpointsQuestion, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
 import { listenerFamily, labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import { LastMinute } from '../metrics/last-minute.ts';
@@ -14,6 +14,7 @@ export function shareStats({ fleet, memory, states, threads }: Runtime, series: 
   fleet.reports('states', () => states.part());
   fleet.answersTo('states', () => states.part());
   fleet.answersTo(trafficQuestion, (input) => trafficOf(threads, input));
+  fleet.answersTo(endpointsQuestion, (input) => trafficOf(threads, input, endpointsQuestion));
   fleet.answersTo(hostTrafficQuestion, (input) => hostTrafficOf(threads, input));
   const cpu = cpuMeter();
   fleet.answersTo(processLoadQuestion, async (): Promise<ProcessLoad> => ({

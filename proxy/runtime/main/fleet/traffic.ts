@@ -1,4 +1,4 @@
-// A proxy's answers to the questions `traffic` and `hostTraffic`: the sums over its data threads.
+// A proxy's answers to the questions `traffic`, `endpoints` and `hostTraffic`: the sums over its data threads.
 
 import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
 import {
@@ -24,14 +24,18 @@ export interface TrafficThreads {
 const maxRowBytes = maxAnswerBytes - 4096;
 
 /** Truncated to the maximum answer size. */
-export async function trafficOf(threads: TrafficThreads, input: unknown): Promise<TrafficAnswer> {
+export async function trafficOf(
+  threads: TrafficThreads,
+  input: unknown,
+  question = trafficQuestion,
+): Promise<TrafficAnswer> {
   const { data: query, error } = trafficQuery.safeParse(input);
   if (query === undefined)
     throw new Error(error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; '));
   let isThreadMissing = false;
   const sum = await gatherTraffic(async (next) => {
     const { serving } = threads;
-    const answers = await threads.ask<TrafficAnswer>(trafficQuestion, next);
+    const answers = await threads.ask<TrafficAnswer>(question, next);
     isThreadMissing ||= answers.length < serving;
     return answers;
   }, query);
@@ -39,7 +43,12 @@ export async function trafficOf(threads: TrafficThreads, input: unknown): Promis
   const rows = sum.rows
     .map(rounded)
     .filter((row) => (bytes += Buffer.byteLength(JSON.stringify(row)) + 1) <= maxRowBytes);
-  return { rows, isCut: sum.isCut || rows.length < sum.rows.length, isPartial: sum.isPartial || isThreadMissing };
+  return {
+    ...sum,
+    rows,
+    isCut: sum.isCut || rows.length < sum.rows.length,
+    isPartial: sum.isPartial || isThreadMissing,
+  };
 }
 
 /** Truncated to the maximum answer size. */

@@ -8,6 +8,7 @@ import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
 import { Card, CoverageNotice, Empty, Heading, Loaded, ObjectLink } from '../parts/basics.tsx';
 import { markOf, useRecentChanges } from '../parts/changes.tsx';
 import { Choices, IdleRoutes, Search, useIdleRoutes } from '../parts/controls.tsx';
+import { Endpoints } from '../parts/endpoints.tsx';
 import { StatsDetails, StatsSummary } from '../parts/stats.tsx';
 import { Problems } from '../parts/problems.tsx';
 import { linkTo, linkWith, objectLink, useParam } from '../state/address.ts';
@@ -90,6 +91,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
                     </div>
                   )}
               </Card>
+              {node?.kind === 'route' && <Endpoints route={node.id} window={window} />}
               {stats !== null && stats.requests > 0 && <StatsDetails stats={stats} />}
             </>
           )
