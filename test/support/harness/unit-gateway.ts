@@ -60,7 +60,7 @@ export class UnitProxy {
   }
 }
 
-function hasRegoSource(wire: WireUnit): boolean {
+export function hasRegoSource(wire: WireUnit): boolean {
   const unit = wire as AnyUnit;
   return (
     unit.kind === 'pipeline' &&

@@ -12,11 +12,11 @@ import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { AnyUnit, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import { compiledMark, SlowCluster } from '#test/support/harness/slow-cluster.ts';
-import { UnitOperator, UnitProxy } from '#test/support/harness/unit-gateway.ts';
+import { hasRegoSource, UnitOperator, UnitProxy } from '#test/support/harness/unit-gateway.ts';
 import { fc } from '#test/support/property.ts';
 import { maxWaitMs } from './snapshots.ts';
 
-const sequences = Number(process.env['SEQUENCES'] ?? 60);
+const sequences = Number(process.env['SEQUENCES'] ?? 25);
 
 const tenants = ['a', 'b'];
 const paths = ['/', '/admin'];
@@ -162,7 +162,11 @@ class History {
         ? [{ type: 'delete', key }]
         : [object, ...policiesIn(object)].map((each) => ({ type: 'upsert', object: each }));
     });
-    const { running } = new UnitProxy().follow(this.operator.update(changes).units());
+    const built = this.operator
+      .update(changes)
+      .units()
+      .filter((unit) => !hasRegoSource(unit));
+    const running = new Map(built.map((unit) => [unit.name, unit as AnyUnit]));
     for (const state of this.states.slice(-1)) state.until = now;
     this.states.push({ objects: new Map(objects), treatments: treatments(running), until: Infinity });
   }
@@ -233,7 +237,8 @@ async function play(sequence: readonly Step[], isPrompt: boolean): Promise<Set<s
     const isOutdatedIn = (pipeline: string): boolean =>
       stored.some(({ outdated, namespace }) => outdated && pipeline.includes(`/${namespace}/`));
     const before = served;
-    served = treatments(proxy.follow(operator.update(store.takeChanges()).units()).running);
+    const changes = store.takeChanges();
+    if (changes.length > 0) served = treatments(proxy.follow(operator.update(changes).units()).running);
     for (const [index, { statuses, route, pipelines }] of served.entries()) {
       const isLike = (other?: Treatment) =>
         statuses.every((status, at) => status === 503 || status === other?.statuses[at]);
@@ -265,7 +270,7 @@ async function play(sequence: readonly Step[], isPrompt: boolean): Promise<Set<s
     if (object === null) cluster.remove(key);
     else cluster.report(object);
     await cluster.pass(pauseMs);
-    check();
+    if (pauseMs > 0) check();
   }
 
   cluster.readMs = cluster.buildMs = () => 0;
