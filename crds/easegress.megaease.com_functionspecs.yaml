@@ -542,7 +542,7 @@ spec:
                     path:
                       type: string
                       maxLength: 1024
-                      description: 'Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`.'
+                      description: 'Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`, unless the function is a cron job or is protected elsewhere.'
                     pathType:
                       type: string
                       enum:

@@ -111,6 +111,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
     settings,
     env: process.env,
     leadership,
+    authority: identity.authority,
     cluster: inCluster,
     proxy: null,
   });
@@ -123,12 +124,19 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   fleet = joinFleet(settings, parts);
   const offered = { verifier: identity.verifier, handlers: new Map(fleet.handlers) };
   const webhook = {};
+  const { peers } = fleet;
   await extended.open({
     control,
     admin,
     metrics,
     run,
-    fleet: { identity, sharing: fleet.sharing, push: offered, webhook },
+    fleet: {
+      identity,
+      sharing: fleet.sharing,
+      followLeader: (listener) => peers?.client.onLeaderMinor(listener),
+      push: offered,
+      webhook,
+    },
   });
   const push = await openPush(settings, fleet, offered, parts);
   const { store, compiler: compiled } = control;

@@ -66,6 +66,7 @@ function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Claim[] {
   const { hooks, tenancy = 'trusted' } = options;
   const { object, source } = parsed;
   if (object === null && parsed.diagnostics.length === 0) return noClaims;
+  const written = parsed.raw?.spec ?? {};
   const claims: Claim[] = [];
   const add: AddClaim = (kind, claim) => {
     // Writing through `kind` is safe because `value` has the matching type; the map needs a single type for all claims.
@@ -79,7 +80,7 @@ function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Claim[] {
     });
   };
   if (object === null) {
-    for (const each of hooks) each.claimsOfInvalid?.({ add, source, tenancy, options });
+    for (const each of hooks) each.claimsOfInvalid?.({ add, source, spec: written, tenancy, options });
     return claims;
   }
   if (object.kind === 'HTTPServer') {
@@ -110,7 +111,7 @@ function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Claim[] {
     for (const key of new Set(spec.from.map((each) => each.namespace)))
       add(receivedGrants, { key, member: `${namespace}/${name}`, value: { ...spec, namespace } });
   }
-  const context = { add, source, tenancy, options };
+  const context = { add, source, spec: written, tenancy, options };
   for (const each of hooks) each.claims?.(object, context);
   return claims.length === 0 ? noClaims : claims;
 }

@@ -65,6 +65,8 @@ export interface CompileHooks {
 export interface ClaimContext {
   readonly add: AddClaim;
   readonly source: Source;
+  /** The spec as it was written. */
+  readonly spec: Mapping;
   readonly tenancy: Tenancy;
   readonly options: CompilerOptions;
 }

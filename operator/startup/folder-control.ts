@@ -19,6 +19,7 @@ export async function startFolderControl(
     settings,
     env: process.env,
     leadership: soleLeadership,
+    authority: null,
     cluster: null,
     proxy,
   });

@@ -64,6 +64,7 @@ export {
 } from '#proxy/toolkit/pools/pool-schema.ts';
 export { upstreamAccess } from '#proxy/toolkit/pools/pool-access.ts';
 export { balancingPolicies } from '#proxy/toolkit/pools/load-balance-schema.ts';
+export { validatorSchema } from './validator/schema.ts';
 export { requestAdaptorSchema, requestChangesSchema } from './request-adaptor/schema.ts';
 export { priceListSelector } from './ai-gateway-proxy/providers/presets.ts';
 export { aiControllerFields } from './ai-gateway-proxy/fields.ts';

@@ -1,5 +1,5 @@
 # A cron job: the operator calls the function every night, with `data` as the body. Its output is in the runner's log.
-# The route is public, so real jobs should have `visibility: cluster`. Try a run by hand:
+# Without `route`, only the operator could call it. This sample has a public one, so that you can try a run by hand:
 #   curl -d '{"olderThanDays": 7}' http://cleanup.localhost:8080/
 #     body removing entries older than 7 days
 apiVersion: easegress.megaease.com/v1alpha1

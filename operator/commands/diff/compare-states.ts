@@ -11,7 +11,6 @@ import { EditedObjects } from './behaviour/edited-objects.ts';
 import { Port } from './behaviour/port.ts';
 import { ProtectedServers } from './behaviour/protected-servers.ts';
 import type { State } from './behaviour/state.ts';
-import { type Change, changeOf } from './change.ts';
 import { PortDiff } from './port-diff.ts';
 
 export function comparePorts(before: State, after: State): PortDiff[] {
@@ -37,18 +36,6 @@ export function comparePorts(before: State, after: State): PortDiff[] {
   for (const { unit, content } of gone)
     diffs.push(new PortDiff(content, oldPort(unit.name), new Port(after, ''), { ...shared, elsewhere: [] }));
   return diffs.toSorted((a, b) => a.listener.port - b.listener.port);
-}
-
-/**
- * Reports the functions whose default route has become a way around their protection. Comparing requests would miss a function
- * that is added together with its protection, because no request loses a protection then.
- */
-export function newlyBypassedChecks(before: State, after: State): Change[] {
-  return [...after.bypassedChecks].flatMap(([key, text]) => {
-    const title = key.replace('/', ' ');
-    const change = changeOf([{ kind: 'less-protected', text }], { example: title, objects: [title] });
-    return before.bypassedChecks.has(key) || change === null ? [] : [change];
-  });
 }
 
 /** Edits of objects that only act through a running operator, or whose errors hide what they did. */

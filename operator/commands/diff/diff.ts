@@ -23,7 +23,7 @@ import type { Terminal } from '../terminal.ts';
 import { changeKinds } from './behaviour/settings.ts';
 import { State } from './behaviour/state.ts';
 import type { Change } from './change.ts';
-import { comparePorts, countRequests, newlyBypassedChecks, skippedObjects, unseenEdits } from './compare-states.ts';
+import { comparePorts, countRequests, skippedObjects, unseenEdits } from './compare-states.ts';
 import { meshEdits } from './mesh-edits.ts';
 import { asMarkdown, asText } from './report.ts';
 import { checkOut } from './revision.ts';
@@ -88,7 +88,6 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
   const changes = [
     ...meshes.changes,
     ...droppedRequirements(old, input, from === '' ? input.compiler : undefined),
-    ...newlyBypassedChecks(before, after),
     ...ports.flatMap((port) => port.changes),
   ].toSorted((a, b) => rankOf(a) - rankOf(b) || b.requests - a.requests);
   const undecided = [

@@ -179,7 +179,7 @@ export class TestGateway implements AsyncDisposable {
     const list = extensions.map((each) => (each === functions ? each : { ...each, start: () => Promise.resolve({}) }));
     // With an empty `functionGateway`, cron triggers have no address to call, so they cannot disturb a test.
     const context = { settings: { ...settings, functionGateway: '' }, env, cluster: null, proxy: null };
-    const { start: extend } = new RunningExtensions(list, { ...context, leadership: soleLeadership });
+    const { start: extend } = new RunningExtensions(list, { ...context, authority: null, leadership: soleLeadership });
     const fixed: ObjectSource = {
       start: (listener) => Promise.resolve(listener([...events, { type: 'synced' }])),
       [Symbol.asyncDispose]: () => Promise.resolve(),

@@ -7,7 +7,8 @@ import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
 import { type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
 import { revisionClaim, functionRevisions } from './compile/revisions.ts';
-import { callerClaims } from './compile/bypassed-checks.ts';
+import { callerClaims } from './compile/default-route.ts';
+import { type CronProof, cronProof, cronProofKind } from './compile/cron-guard.ts';
 import { functionTarget } from './compile/target.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { routeChecks } from '#operator/compile/routes/route-checks.ts';
@@ -81,8 +82,11 @@ const compile: CompileHooks = {
     if (object.kind === 'FunctionSpec') addMember(functionMember(object), context);
     const revision = object.kind === 'ControllerRevision' ? revisionClaim(object) : null;
     if (revision !== null) context.add(functionRevisions, revision);
-    callerClaims(object, context.add);
+    callerClaims(object, context);
   },
+  claimsOfInvalid: (context) => callerClaims(null, context),
+  // Type-safe because only this feature makes the kind.
+  inputs: { [cronProofKind]: (graph, _, spec) => graph.set(cronProof, '', spec as CronProof | null) },
   provides: [
     provide(functionTargets, functionTarget),
     provide(filterExpansions, {

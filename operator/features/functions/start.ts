@@ -8,8 +8,10 @@ import { systemClock } from '#proxy/common/process/clock.ts';
 import { flagOf } from '#proxy/common/process/flags.ts';
 import { type IngressOptions, ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
+import { cronTokensSince } from '#operator/fleet/replicas/messages.ts';
 import type { Gateway } from './controller/addresses.ts';
 import { ClusterBackend } from './controller/cluster.ts';
+import { CronKey } from './controller/cron-proof.ts';
 import { folderBackend } from './controller/folder.ts';
 import { Functions } from './controller/functions.ts';
 import { registerFunctionMetrics, registerScalingMetrics } from './controller/metrics.ts';
@@ -33,7 +35,16 @@ export async function startFunctions(context: StartContext): Promise<Running> {
     return Math.min(maxWorkers, Math.round(Number(reported[`${namespace}/${revision}`] ?? 0)));
   };
   const shared = { leadership, clock: systemClock, log };
-  const common = { ...shared, compiling, gateway, workers, refresh, objectOf: (key: string) => store.get(key) };
+  const cronKey = run.use(new CronKey(store, context.authority));
+  const common = {
+    ...shared,
+    compiling,
+    gateway,
+    cronKey,
+    workers,
+    refresh,
+    objectOf: (key: string) => store.get(key),
+  };
   let backend: ClusterBackend | null = null;
   let child: ChildRunner | null = null;
   let functions: Functions;
@@ -77,6 +88,7 @@ export async function startFunctions(context: StartContext): Promise<Running> {
     published: (delta) => child?.published(delta),
     open({ metrics, fleet }) {
       if (fleet === null) return;
+      fleet.followLeader((minor) => cronKey.waive(minor < cronTokensSince));
       registerFunctionMetrics(metrics, functions);
       if (backend !== null) registerScalingMetrics(metrics, backend.scaling);
       fleet.sharing.listens('functions', (report) => backend?.scaling.onReport(report));

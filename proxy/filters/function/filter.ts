@@ -1,20 +1,30 @@
 // Function: calls a function, whatever runs it. It chooses a revision, holds the request until an instance can take it,
 // and reports to the operator how much the function is used.
 
+import { cronGuardUnit } from '#proxy/common/contract/cron.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
-import { defineFilter, type FilterInstance, type HandleResult, type RequestContext } from '#proxy/pipeline/filter.ts';
+import {
+  defineFilter,
+  type FilterInstance,
+  type PipelineRequest,
+  type RequestContext,
+} from '#proxy/pipeline/filter.ts';
+import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import { failCall, failWithoutRequest } from '#proxy/toolkit/pools/pool-call.ts';
 import { acceptCall, asksAsync, cancelCall, cancelledBy, type AsyncCallContext } from './async/async-handler.ts';
 import { ClientCall } from './client-call.ts';
+import { cronHeadersIn, hasCronEvent, hasEventsInBody, isEventHeader } from './forged-cron.ts';
 import { Gate } from './gate.ts';
 import { Registry, type HeldFunction } from './registry.ts';
 import { expandedFunctionSchema } from './schema.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 
 type Result = ResultOf<typeof expandedFunctionSchema>;
+
+const forgedEvent = 'only the operator may send the event of a cron trigger';
 
 export const functionFilter = defineFilter({
   schema: expandedFunctionSchema,
@@ -34,7 +44,7 @@ class FunctionFilter implements FilterInstance<Result>, AsyncCallContext {
     this.held = held;
   }
 
-  handle(ctx: RequestContext): HandleResult<Result> {
+  handle(ctx: RequestContext): ResultOrToken<Result> {
     const { gate } = this;
     const { request } = ctx;
     if (request === null) return failWithoutRequest(ctx);
@@ -52,7 +62,40 @@ class FunctionFilter implements FilterInstance<Result>, AsyncCallContext {
       );
       return 'clientError';
     }
-    if (async.enabled && asksAsync(request)) return acceptCall(ctx, this, request);
+    return gate.spec.guardsCron === true ? this.callUnlessForged(ctx, request) : this.call(ctx, request);
+  }
+
+  private callUnlessForged(ctx: RequestContext, request: PipelineRequest): ResultOrToken<Result> {
+    const { takesEvents, runner } = this.gate.spec;
+    const marks = cronHeadersIn(request.headers);
+    if (marks.length > 0 && !this.hasPassedCronGuard(ctx)) {
+      if (marks.some(isEventHeader)) return this.refuse(ctx, 403, forgedEvent);
+      for (const name of marks) request.headers.delete(name);
+    }
+    if (takesEvents !== true || !hasEventsInBody(request.headers)) return this.call(ctx, request);
+    return withRequestBody(ctx, (error, body) => {
+      if (error !== null) return this.refuse(ctx, error.status, error.message);
+      const isForged = hasCronEvent(body);
+      if (isForged === true) return this.refuse(ctx, 403, forgedEvent);
+      // A runner refuses such a body itself, and tells the sender why. A container might read it in another encoding.
+      if (isForged === undefined && !runner) return this.refuse(ctx, 400, 'the event is not JSON in UTF-8');
+      return this.call(ctx, request);
+    });
+  }
+
+  private hasPassedCronGuard({ login }: RequestContext): boolean {
+    const guard = cronGuardUnit(this.gate.scope.tenant, this.gate.spec.function);
+    return login.routeStages().some(({ name }) => name === guard);
+  }
+
+  private refuse(ctx: RequestContext, status: number, reason: string): Result {
+    reject(ctx, rejection(this.gate.scope, status, reason));
+    return 'clientError';
+  }
+
+  private call(ctx: RequestContext, request: PipelineRequest): ResultOrToken<Result> {
+    const { gate } = this;
+    if (gate.spec.async.enabled && asksAsync(request)) return acceptCall(ctx, this, request);
     ctx.keepBody(request);
     const call = new ClientCall(gate, request, ctx);
     call.begin();

@@ -61,11 +61,14 @@ const expanded = named.extend({
   coldStart: coldStartSchema.prefault({}),
   retry: functionRetrySchema.prefault({}),
   async: asyncSchema.prefault({}),
+  guardsCron: flag("Only requests with the operator's token may look like cron calls.").optional().meta({ since: 28 }),
+  takesEvents: flag('The function reads requests as CloudEvents.').optional().meta({ since: 28 }),
 });
 export type ExpandedFunction = z.infer<typeof expanded>;
 
 const access: AccessFields = {
   ...harmless('function', 'runner', 'stopped', 'timeout', 'streamIdleTimeout', 'coldStart', 'retry'),
+  ...harmless('guardsCron', 'takesEvents'),
   revisions: { ...harmless('name', 'percent', 'tags', 'concurrency', 'lost', 'knative'), pool: poolAccess },
   methods: emptyAllowsAll(weakerIfAdded),
   async: {

@@ -38,8 +38,6 @@ export class State {
   readonly invalid: readonly string[];
   /** Why objects are not served here, by key. */
   readonly skipped = new Map<string, string>();
-  /** The warnings about functions whose default route avoids a protection, by key. */
-  readonly bypassedChecks = new Map<string, string>();
   /** The hosts that the public paths of logins name. */
   readonly publicHosts: ReadonlySet<string>;
   readonly options: CompilerOptions;
@@ -68,11 +66,6 @@ export class State {
         ?.find(({ code }) => /ClassNotFound|ParentNotServed|ForeignKind/.test(code));
       const reason = why(object) ?? unserved?.message;
       if (reason !== undefined) this.skipped.set(key, reason);
-      const bypass = compiler
-        .diagnostics()
-        .get(key)
-        ?.find(({ code }) => code === 'FunctionAlsoPublic');
-      if (bypass !== undefined) this.bypassedChecks.set(key, bypass.message);
     }
   }
 

@@ -12,14 +12,16 @@ import { escapePath } from '#proxy/common/primitives/paths/request-path.ts';
 import { routeHosts, routePath } from '../resources/route.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import { lostByAge } from '#operator/compile/routes/age-warnings.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
+import { coverFindings, covered } from '#operator/compile/pipelines/global-filters.ts';
 import { strangerErrors } from '#operator/compile/routes/strangers.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
 import { anyHost } from '#operator/dialects/ingress/compile/claims.ts';
 import type { HostMember } from '#operator/dialects/ingress/compile/hosts.ts';
 import type { IngressPort } from '#operator/dialects/ingress/compile/listeners.ts';
-import type { MemberHost, RouteMember } from '#operator/dialects/ingress/compile/member-claims.ts';
+import { type MemberHost, type RouteMember, tableKey } from '#operator/dialects/ingress/compile/member-claims.ts';
 import { memberId, memberOrigin, memberTitle } from '#operator/dialects/ingress/compile/member-id.ts';
 import { memberRules, shareOf } from '#operator/dialects/ingress/compile/member-rules.ts';
 import { lostHosts, secretFindings } from '#operator/dialects/ingress/compile/tls.ts';
@@ -30,7 +32,9 @@ import { functionOptions } from './options.ts';
 import { revisionsOf } from './revisions.ts';
 import { routePipeline } from './route-pipeline.ts';
 import { currentShares, runnerUnits } from './runner-units.ts';
-import { bypassedChecksCell } from './bypassed-checks.ts';
+import { hostCoverCell } from './class-filters.ts';
+import { cronEntranceOf } from './cron-guard.ts';
+import { closedDefaultCell } from './default-route.ts';
 import { functionTargetCell } from './target.ts';
 
 type FunctionObject = TypedObject<'FunctionSpec'>;
@@ -60,7 +64,6 @@ export const functionCell: CellKind<Output> = {
         ...parsed.diagnostics,
         ...parts.flatMap(({ diagnostics }) => diagnostics),
         ...trafficFindings(read, object, source),
-        ...read.get(bypassedChecksCell, key),
       ],
     };
   },
@@ -69,29 +72,49 @@ export const functionCell: CellKind<Output> = {
 function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeline: string | null): Output {
   const member = functionMember(object);
   const tags = new Map(routeHosts(object).map(({ host, tag }) => [host, tag]));
-  const units: CompiledUnit[] = [];
-  const diagnostics = certificateFindings(read, member);
+  const note = read.get(closedDefaultCell, keyOf(object));
+  const cron = cronEntranceOf(read, object, source);
+  const isCalled = note === null || object.spec.triggers.some((trigger) => trigger.cron !== undefined);
+  const units: CompiledUnit[] = [...(cron?.units ?? [])];
+  const diagnostics = [...certificateFindings(read, member), ...(note === null ? [] : [note])];
   for (const entry of member.hosts) {
     const { share, diagnostics: found, taken } = shareOf(read, member, entry);
     // The function must not look ready while its URL leads elsewhere.
     const isLost = share === null || taken.includes(portOf(object));
-    diagnostics.push(...(isLost ? found.map(asRouteConflict) : found));
+    if (isCalled) diagnostics.push(...(isLost ? found.map(asRouteConflict) : found));
     if (share === null) continue;
     const tag = tags.get(entry.host) ?? '';
-    const { pipelineRef } = object.spec.route;
-    const own = pipelineRef === undefined ? null : unitName('pipeline', object.namespace, pipelineRef.name);
-    const strangers = strangerErrors(read, [own], { object: source.origin, path: entry.field });
-    diagnostics.push(...strangers);
-    const base = {
-      ...openPath,
-      pipeline: strangers.length === 0 ? pipeline : null,
-      setHeaders: tag === '' ? {} : { [tagHeader]: tag },
-    };
-    const paths = [...ownPath(object, share, base), ...pathByName(read, object, base)];
+    const base = { ...openPath, pipeline, setHeaders: tag === '' ? {} : { [tagHeader]: tag } };
+    const own = ownPath(object, share, base);
+    const clients = note === null ? guarded(read, object, entry, [...own, ...pathByName(read, object, base)]) : null;
+    // Cron calls skip the filters of the class, because the operator has none of a user's credentials.
+    const paths = [
+      ...own.flatMap((path) => (cron === null ? [] : { ...path, ...cron.fields })),
+      ...(clients?.paths ?? []),
+    ];
     units.push(...memberRules(read, source, { entry, share, paths }));
-    diagnostics.push(...conflicts(read, object, entry, share));
+    diagnostics.push(...(clients?.diagnostics ?? []), ...(isCalled ? conflicts(read, object, entry, share) : []));
   }
-  return { units, diagnostics };
+  return { units, diagnostics: [...new Map(diagnostics.map((one) => [`${one.path} ${one.message}`, one])).values()] };
+}
+
+/** Puts the GlobalFilters of the host's Ingresses around the paths for clients. */
+function guarded(read: Reader, object: FunctionObject, entry: MemberHost, open: readonly PathContent[]) {
+  const { kind, namespace, name, spec } = object;
+  const origin = { kind, namespace, name };
+  const cover = read.get(hostCoverCell, tableKey(entry));
+  const own =
+    spec.route.pipelineRef === undefined ? null : unitName('pipeline', namespace, spec.route.pipelineRef.name);
+  const strangers = strangerErrors(read, [...cover.map(({ before }) => before), own], {
+    object: origin,
+    path: entry.field,
+  });
+  const paths = open.map((inner): PathContent => {
+    const path = covered(strangers.length === 0 ? inner : { ...inner, pipeline: null }, cover);
+    // The filters must judge the path that the client has sent, as they do for an Ingress.
+    return path.through === undefined || path.rewriteTarget === '' ? path : { ...path, rewritesLast: true };
+  });
+  return { paths, diagnostics: [...coverFindings(cover, origin), ...strangers] };
 }
 
 function portOf({ spec: { route } }: FunctionObject): IngressPort {

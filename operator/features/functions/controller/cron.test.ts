@@ -116,6 +116,7 @@ describe('the addresses of a function', () => {
 describe('a cron call', () => {
   const call = { trigger: 0, data: '{"größe":1}', scheduled: 60_000 };
   const { signal } = new AbortController();
+  const cronKey = { value: 'key' };
 
   it('carries the data and the scheduled time, as a CloudEvent if the function wants one', async () => {
     let got = {};
@@ -127,7 +128,9 @@ describe('a cron call', () => {
     });
     await listen(server);
     const local = { ...gateway, host: '127.0.0.1', http: (server.address() as AddressInfo).port };
-    expect(await callFunction({ ...located({ invoke: 'cloudevent' }), ...call }, local, signal)).toBe(202);
+    expect(
+      await callFunction({ ...located({ invoke: 'cloudevent' }), ...call }, { gateway: local, cronKey }, signal),
+    ).toBe(202);
     expect(got).toMatchObject({
       line: 'POST /fn/shop/tick',
       body: call.data,
@@ -146,12 +149,14 @@ describe('a cron call', () => {
     });
     await listen(server);
     const local = { ...gateway, host: '127.0.0.1', http: (server.address() as AddressInfo).port };
-    await Promise.all([1, 2].map(() => callFunction({ ...located({}), ...call }, local, signal)));
+    await Promise.all([1, 2].map(() => callFunction({ ...located({}), ...call }, { gateway: local, cronKey }, signal)));
     expect([...hosts]).toEqual([expect.stringMatching(/^[^.]+$/), expect.stringMatching(/^[^.]+$/)]);
   });
 
   it('says which flag is missing', async () => {
     const nowhere = { ...gateway, host: '' };
-    await expect(callFunction({ ...located({}), ...call }, nowhere, signal)).rejects.toThrow('--function-gateway');
+    await expect(callFunction({ ...located({}), ...call }, { gateway: nowhere, cronKey }, signal)).rejects.toThrow(
+      '--function-gateway',
+    );
   });
 });

@@ -26,6 +26,7 @@ function folder() {
   const functions = new Functions({
     compiling: optionsOf(),
     gateway: { host: '', http: 8080, https: 8443, publicHttps: 8443, private: null },
+    cronKey: { value: '' },
     backend: (deps) => folderBackend(store, deps),
     objectOf: (key) => store.get(key),
     refresh: (stale) => void statuses.update({ stale }),

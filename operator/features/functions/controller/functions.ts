@@ -11,17 +11,16 @@ import { functionKind } from '../resources/spec.ts';
 import type { Condition, ConditionInput } from '#operator/control/status/conditions.ts';
 import type { Described } from '#operator/control/status/object-status.ts';
 import type { KindStatus, StatusChange } from '#operator/control/status/status.ts';
-import { urlsOf, type Gateway } from './addresses.ts';
+import { urlsOf } from './addresses.ts';
 import type { Backend, BackendDeps, Instances } from './backend.ts';
-import { callFunction } from './cron-call.ts';
+import { type Caller, callFunction } from './cron-call.ts';
 import { CronTriggers, type CronDeps } from './cron.ts';
 import { latestReady } from './revisions.ts';
-import { functionStatus, functionSummary, routeFaultOf } from './status.ts';
+import { functionStatus, functionSummary, isNotPublic, routeFaultOf } from './status.ts';
 import { FunctionTable, type KnownFunction, type TableOptions } from './table.ts';
 
-export interface FunctionsDeps extends TableOptions, Omit<CronDeps, 'call' | 'obstacle'> {
+export interface FunctionsDeps extends TableOptions, Caller, Omit<CronDeps, 'call' | 'obstacle'> {
   readonly backend: (deps: BackendDeps) => Backend;
-  readonly gateway: Gateway;
   /** Public addresses of the gateway. */
   readonly published: () => readonly string[];
   /** The function's status as stored in the API server. */
@@ -64,7 +63,7 @@ export class Functions implements KindStatus, AsyncDisposable {
     });
     this.cron = new CronTriggers({
       ...deps,
-      call: (call, signal) => callFunction(call, deps.gateway, signal),
+      call: (call, signal) => callFunction(call, deps, signal),
       obstacle: (key) => this.obstacle(key),
     });
   }
@@ -94,7 +93,8 @@ export class Functions implements KindStatus, AsyncDisposable {
     const units = new Map([...all.units].filter(([name]) => !name.startsWith(code)));
     const input = { ...all, units, previous: this.previousOf(known, stored) };
     const instances = this.instancesOf(known, all);
-    const urls = spec === null ? [] : urlsOf({ ...known, spec }, this.deps.gateway, this.deps.published());
+    const urls =
+      spec === null || isNotPublic(all) ? [] : urlsOf({ ...known, spec }, this.deps.gateway, this.deps.published());
     const refusal = this.backend.refusal(known);
     const mirrored = spec?.runtime === 'knative' ? this.backend.mirrored(known) : null;
     const { conditions, fields } = functionStatus({ known, input, instances, urls, refusal, mirrored });

@@ -129,6 +129,10 @@ export function routeFaultOf(
   return status === 'False' ? message : null;
 }
 
+export function isNotPublic({ diagnostics }: Pick<ConditionInput, 'diagnostics'>): boolean {
+  return diagnostics.some(({ code }) => code === 'FunctionNotPublic');
+}
+
 function routingOf(common: readonly Condition[], { diagnostics }: ConditionInput, spec: FunctionSpec | null): Verdict {
   const conflict = diagnostics.find(({ code }) => conflicts.has(code));
   if (conflict !== undefined) return no('HostConflict', conflict.message);
@@ -139,7 +143,8 @@ function routingOf(common: readonly Condition[], { diagnostics }: ConditionInput
   if (programmed.status === 'True') return yes('Routed');
   const { reason, message } = programmed;
   // Pipelines that call it may be applied later.
-  if (reason === conditionReasons.unused && spec?.route.visibility === 'none') return yes('NoRoute');
+  if (reason === conditionReasons.unused && (spec?.route.visibility === 'none' || isNotPublic({ diagnostics })))
+    return yes('NoRoute');
   return no(reason === conditionReasons.noProxy ? 'NoGateway' : reason, message);
 }
 

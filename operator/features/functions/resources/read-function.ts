@@ -201,7 +201,7 @@ function* callRules(spec: FunctionFields, { configured }: Around): Generator<Fin
     if (cron !== undefined && visibility === 'none') {
       yield invalid(
         ['triggers', index, 'cron'],
-        'a schedule calls the route of the function, so it needs one; use `visibility: cluster`',
+        'a schedule calls the route of the function, so it needs one; remove `route`, so that only the operator can call it',
       );
     }
     if ((cron === undefined) === (cloudEvents === undefined)) {

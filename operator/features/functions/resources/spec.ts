@@ -44,7 +44,9 @@ export const routeSchema = z.strictObject({
   hosts: list(hostField, 32, 'Hosts of the function. Empty means all hosts that nothing else serves.')
     .meta({ protects: true })
     .default([]),
-  path: pathField('Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`.')
+  path: pathField(
+    'Path of the function. Default: `/` if `hosts` is set, else `/fn/<namespace>/<name>`, unless the function is a cron job or is protected elsewhere.',
+  )
     .optional()
     .meta({ restricts: true })
     .meta(literalPath({ prefix: 'path' })),

@@ -52,12 +52,12 @@ export const functionDiagnostics = {
       'An older function or Ingress has the same host and path, or an HTTPServer has the host, and gets the requests.',
     remedy: 'Use another host, path or method. The function takes over as soon as the route is free.',
   },
-  FunctionAlsoPublic: {
-    severity: 'warning',
-    title: 'Protected function is also public',
+  FunctionNotPublic: {
+    severity: 'info',
+    title: 'Function has no public route',
     cause:
-      'A route or pipeline protects a function, but the function also has its default route, `/fn/NAMESPACE/NAME`, without that protection.',
-    remedy: 'Set `route.visibility: none`. If the function should be public too, write its path in `route.path`.',
+      'A function does not get the default route `/fn/NAMESPACE/NAME` if another route or a pipeline protects it, or if it only has cron triggers and no `route`.',
+    remedy: 'None is needed. If the function should be public too, write its path in `route.path`.',
   },
   ControllerNotFound: {
     severity: 'error',

@@ -4,7 +4,8 @@ import { randomUUID } from 'node:crypto';
 import { setRequestHeader } from '#proxy/protocols/exchange/copies.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
-import type { HandleResult, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
+import type { ResultOrToken } from '#proxy/pipeline/later.ts';
+import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
 import { maxAsyncBodyBytes } from './async-run.ts';
 import { answerFailure } from '../client-call.ts';
@@ -46,7 +47,7 @@ export function acceptCall(
   ctx: RequestContext,
   { gate, held }: AsyncCallContext,
   request: PipelineRequest,
-): HandleResult<AsyncResult> {
+): ResultOrToken<AsyncResult> {
   const sent = request.headers.get('x-callback-url');
   const callback = sent === undefined ? null : allowedCallback(sent, gate.spec.async.callbackUrls);
   if (sent !== undefined && callback === null) {

@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { diffCommand } from '#operator/commands/diff/diff.ts';
-import { validate } from '#operator/commands/validate.ts';
+import { createCompiler } from '#test/support/extensions.ts';
 import { gatewayApiObject, hostRoute } from '#test/support/fixtures/envoy-manifests.ts';
-import { folderWith } from '#test/support/fixtures/folder.ts';
 import { ingress } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest } from '#test/support/fixtures/manifests.ts';
-import { runCommand } from '#test/support/gateway/run-command.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -16,11 +14,12 @@ const own = (kind: string, name: string, spec: Fields): Fields => ({
   metadata: { name },
   spec,
 });
-const refund = (route: Fields = {}): Fields =>
+const refund = (route: Fields = {}, more: Fields = {}): Fields =>
   own('FunctionSpec', 'refund', {
     runtime: 'inline',
     source: { inline: 'export default () => new Response();' },
     route,
+    ...more,
   });
 const key = { name: 'key', kind: 'Validator', headers: { Key: { values: ['k'] } } };
 const call = { name: 'call', kind: 'Function', function: 'refund' };
@@ -44,10 +43,18 @@ const entry = (annotations: Record<string, string>): Fields => {
 };
 const guarded = [server(), pipeline('app', key, call)];
 
-async function warns(...objects: Fields[]): Promise<boolean> {
-  const { code, out, err } = await runCommand(validate, ['-f', '-'], manifest(...objects));
-  expect([code, code === 0 || out + err]).toEqual([0, true]);
-  return /also call it at \/fn\/default\/refund.*\[FunctionAlsoPublic]/.test(out + err);
+const cron = { cron: { schedule: '0 3 * * *' } };
+
+/** Whether the function has lost its paths for clients. A note must say so. */
+function isClosed(...objects: Fields[]): boolean {
+  const compiler = createCompiler();
+  compiler.update(objectsFromYaml(manifest(...objects)).map((object) => ({ type: 'upsert', object })));
+  const rule = compiler.units().get('rule/FunctionSpec/default/refund/*')?.unit;
+  const hasNoPaths = rule?.kind === 'rule' && rule.content.paths.length === 0;
+  const findings = compiler.diagnostics().get('FunctionSpec/default/refund') ?? [];
+  if (hasNoPaths) expect(findings.map(({ code }) => code)).toEqual(['FunctionNotPublic']);
+  else expect(findings.map(({ code }) => code)).not.toContain('FunctionNotPublic');
+  return hasNoPaths;
 }
 
 describe("a function's default route", () => {
@@ -80,8 +87,15 @@ describe("a function's default route", () => {
       'the filter of a listener',
       [gateway({ filters: { requests: [named('Pipeline', 'login')] } }), route(), pipeline('login', key)],
     ],
-  ])('gets a warning if it avoids %s', async (_, objects) => {
-    expect(await warns(refund(), ...objects)).toBe(true);
+    ['an invalid filter', [server(), pipeline('app', { ...key, headers: 7 }, call)]],
+    ['a pipeline whose call is invalid', [server(), pipeline('app', key, { ...call, name: 7 })]],
+    ['a pipeline that is missing', [entry({ 'easegress.ingress.kubernetes.io/filters': 'Pipeline/login' })]],
+  ])('does not lead around %s', (_, objects) => {
+    expect(isClosed(refund(), ...objects)).toBe(true);
+  });
+
+  it('does not lead to a cron job', () => {
+    expect(isClosed(refund({}, { triggers: [cron] }))).toBe(true);
   });
 
   it.each<[string, Fields[]]>([
@@ -89,18 +103,13 @@ describe("a function's default route", () => {
     ['its path is written out', [refund({ path: '/fn/default/refund' }), ...guarded]],
     ['it has the same check', [refund({ pipelineRef: { name: 'login' } }), pipeline('login', key), ...guarded]],
     ['its callers are open too', [refund(), server(), pipeline('app', call), gateway(), route(), entry({})]],
-  ])('gets no warning if %s', async (_, objects) => {
-    expect(await warns(...objects)).toBe(false);
-  });
-
-  it('fails a diff when the way around appears, and only then', async () => {
-    const folder = (...objects: Fields[]): string => folderWith({ 'all.yaml': manifest(...objects) });
-    const [empty, open] = [folder(pipeline('login', key)), folder(refund(), ...guarded)];
-    const diff = (from: string) => runCommand(diffCommand, ['--from', from, '-f', open, '--fail-on', 'less-protected']);
-    expect(await diff(empty)).toMatchObject({
-      code: 1,
-      out: expect.stringContaining('/fn/default/refund of any host'),
-    });
-    expect(await diff(open)).toMatchObject({ code: 0 });
+    [
+      'an invalid pipeline calls another function',
+      [refund(), pipeline('app', { ...call, function: 'other', name: 7 })],
+    ],
+    ['a cron job has a route', [refund({ methods: ['POST'] }, { triggers: [cron] })]],
+    ['a cron job also takes events', [refund({}, { invoke: 'cloudevent', triggers: [cron, { cloudEvents: {} }] })]],
+  ])('is left alone if %s', (_, objects) => {
+    expect(isClosed(...objects)).toBe(false);
   });
 });

@@ -1,0 +1,41 @@
+// Gives compile the key from which the tokens of cron calls are derived (compile/cron-guard.ts).
+
+import { randomBytes } from 'node:crypto';
+import type { Store } from '#operator/control/store.ts';
+import type { Authority } from '#operator/fleet/identity/authority.ts';
+import { noMetadata } from '#operator/resources/object.ts';
+import { cronProofKind } from '../compile/cron-guard.ts';
+
+export class CronKey implements Disposable {
+  value = '';
+  private isWaived = false;
+  private readonly store: Store;
+  private readonly stop: (() => void) | undefined;
+
+  /** Replicas share the authority. Without one, this process is the only operator. */
+  constructor(store: Store, authority: Pick<Authority, 'derive' | 'onChange'> | null) {
+    const renew = (): void => {
+      this.value = authority?.derive('cron calls') ?? randomBytes(32).toString('hex');
+      this.publish();
+    };
+    this.store = store;
+    this.stop = authority?.onChange(renew);
+    renew();
+  }
+
+  /** True while the leader's cron calls have no token. */
+  waive(isWaived: boolean): void {
+    this.isWaived = isWaived;
+    this.publish();
+  }
+
+  [Symbol.dispose](): void {
+    this.stop?.();
+  }
+
+  private publish(): void {
+    const spec = { key: this.value, isWaived: this.isWaived };
+    const object = { ...noMetadata, kind: cronProofKind, namespace: '', name: 'cron', spec };
+    this.store.apply([{ type: 'upsert', object }]);
+  }
+}
