@@ -3,7 +3,7 @@
 // is refused, because the value may protect it.
 
 import { memoizedWalk } from '#proxy/common/primitives/schema/memoized-walk.ts';
-import { placeholderWarning } from '#operator/resources/validation/placeholder.ts';
+import { placeholderFinding } from '#operator/resources/validation/placeholder.ts';
 import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import { type FilterSchema, isModuleAt, type ValueFinding } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
@@ -13,6 +13,7 @@ import {
   sourceId,
   type SourcedText,
   sourcesIn,
+  type SourceUse,
   type ValueSource,
 } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { formatPath, withOtherEffect, closing } from '#operator/resources/validation/finding.ts';
@@ -154,7 +155,7 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
   const findings: Diagnostic[] = [];
   // A module precedes its settings. Without a secret field, a `valueFrom` among those settings is the module's own data.
   let moduleValue: FoundValue | undefined;
-  for (const { path, source, byText, holder } of uses) {
+  for (const { path, source, byText, holder, admits } of uses) {
     const isReference = moduleValue === undefined ? 'yes' : declaresSecrets(moduleValue.base64);
     if (isReference === 'no') break;
     const user = { origin: filter.source.origin, isCompiled, isModule: isModuleAt(filter.schema, path) };
@@ -174,13 +175,14 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
     if (found.error !== undefined) findings.push(diagnostic('ValueInvalid', object, field, found.error));
     // The values of filters without a role are users' code.
     const isCredential = (holder === 'Secret' || source.secretKeyRef !== undefined) && filter.schema.role !== undefined;
-    const text =
-      isCredential && found.base64.length <= maxLength ? tryFileText(Buffer.from(found.base64, 'base64')) : null;
-    const warning = typeof text === 'string' ? placeholderWarning(text) : null;
-    if (warning !== null)
-      findings.push(diagnostic('SuspiciousValue', object, field, aboutValue(source, user.origin, warning)));
+    const isChecked = admits !== undefined || (isCredential && found.base64.length <= maxLength);
+    const literal = isChecked ? placeholderInBytes(Buffer.from(found.base64, 'base64'), admits) : null;
+    if (literal !== null)
+      findings.push(diagnostic(literal.code, object, field, aboutValue(source, user.origin, literal.message)));
+    // After ValueInvalid, proxies keep their previous version. That must not keep a key in use that was meant to be revoked.
+    const invalid = admits === undefined ? 'ValueInvalid' : 'InvalidField';
     for (const [message, code] of checkValue(filter, formatPath(path), found.base64)) {
-      findings.push(diagnostic(code ?? 'ValueInvalid', object, field, aboutValue(source, user.origin, message)));
+      findings.push(diagnostic(code ?? invalid, object, field, aboutValue(source, user.origin, message)));
     }
   }
   return { values, missing, findings };
@@ -193,6 +195,12 @@ function checkValue({ schema, spec }: ValueFilter, field: string, base64: string
     if (error instanceof EncodingError) return [[error.fault]];
     throw error;
   }
+}
+
+/** A list of users is used even if some of its lines are not UTF-8. */
+function placeholderInBytes(bytes: Buffer, admits: SourceUse['admits']): ReturnType<typeof placeholderFinding> {
+  const text = tryFileText(bytes);
+  return placeholderFinding(typeof text === 'string' ? text : bytes.toString('latin1'), admits);
 }
 
 function aboutValue({ secretKeyRef, configMapKeyRef, file }: ValueSource, origin: Origin, fault: string): Statement {

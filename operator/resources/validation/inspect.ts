@@ -7,7 +7,7 @@ import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { metaOf, shapeOf, type FieldMeta } from '#proxy/common/primitives/schema/shape.ts';
 import { formatPath, type FieldPath, type Finding } from './finding.ts';
-import { placeholderWarning } from './placeholder.ts';
+import { placeholderFinding } from './placeholder.ts';
 import type { UnknownField } from './field-hint.ts';
 import { unknownFieldFinding } from './unknown-field.ts';
 import { addFieldWarnings } from './field-warnings.ts';
@@ -81,7 +81,7 @@ function inspectNode(walk: Walk, schema: z.ZodType, value: unknown, place: Place
         ]),
       );
     case 'leaf':
-      if (typeof value === 'string' && /[${]/.test(value)) inspectCredential(walk, schema, value, place);
+      if (typeof value === 'string' && /[${]|<path:/.test(value)) inspectCredential(walk, schema, value, place);
       return value;
     default:
       return shape satisfies never;
@@ -99,8 +99,9 @@ function inspectCredential(walk: Walk, schema: z.ZodType, text: string, { path, 
   const isHeader = /(?:headers|header\.\w+)\.\*$/i.test(pattern) && isCredentialName(name) && !/\$\{[a-z]/.test(text);
   // The headers of a step are templates, whose actions are replaced.
   const literal = /flow\[\].*\.request\.headers\.\*$/.test(pattern) ? text.replaceAll(/\{\{.*?(?:\}\}|$)/gs, '') : text;
-  const warning = isHeader || metaOf(schema).secret ? placeholderWarning(literal) : null;
-  if (warning !== null) walk.findings.push({ code: 'SuspiciousValue', path, message: `\`${name}\` ${warning}` });
+  const { secret, admits } = metaOf(schema);
+  const found = isHeader || secret ? placeholderFinding(literal, admits) : null;
+  if (found !== null) walk.findings.push({ code: found.code, path, message: `\`${name}\` ${found.message}` });
 }
 
 type ObjectShape = Extract<ReturnType<typeof shapeOf>, { type: 'object' }>;

@@ -16,7 +16,7 @@ import { publicPathText } from '#proxy/common/contract/logins/public-paths.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { durationField, durationMs } from '#proxy/common/primitives/schema/duration.ts';
-import { flag, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { clientCredential, flag, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { literalUrl } from '#proxy/common/primitives/schema/syntax.ts';
@@ -56,9 +56,7 @@ const spec = z.strictObject({
     .meta({ protects: true }),
   clientId: sourced(requiredText('Client ID of the gateway at the provider.'), { secrets: true }),
   clientSecret: sourced(
-    requiredText('Client secret. Sessions are encrypted with a key derived from it.').meta({
-      secret: true,
-    }),
+    requiredText('Client secret. Sessions are encrypted with a key derived from it.').meta(clientCredential),
   ),
   clientAuthMethod: clientAuthMethod.optional(),
   discovery: serverUrl(

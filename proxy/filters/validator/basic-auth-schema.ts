@@ -6,7 +6,7 @@ import { namesSource, sourced, type ValueSource } from '#proxy/common/primitives
 import { userLines } from '#proxy/toolkit/credentials/passwords/user-file.ts';
 import { customDataSource } from '#proxy/toolkit/shared-data/custom-data.ts';
 import { checkLdap, ldapSchema } from './ldap/ldap-schema.ts';
-import { checkUsers } from './user-lists.ts';
+import { checkUsers, passwordsInData, passwordsInFile } from './user-lists.ts';
 
 export const sourceOfFile = (file: string): ValueSource | null => (file === '' ? null : { file });
 
@@ -23,17 +23,22 @@ export const basicAuthSchema = z.strictObject({
     })
     .default('FILE'),
   users: sourced(
-    text('Users in the format of `htpasswd`: one `name:hash` per line.', 1_048_576).meta({ secret: true }),
+    text('Users in the format of `htpasswd`: one `name:hash` per line.', 1_048_576).meta({
+      secret: true,
+      admits: passwordsInFile,
+    }),
   ).optional(),
   userFile: namesSource(
     text(
       'Path of a file in this format, absolute or relative to the manifest. Only available in a folder of manifests.',
       4096,
-    ),
+    ).meta({ admits: passwordsInFile }),
     sourceOfFile,
   ).optional(),
   etcdPrefix: namesSource(
-    text('Custom data with the users. `credentials/` stands for the key `credentials` of the Secret `custom-data`.'),
+    text(
+      'Custom data with the users. `credentials/` stands for the key `credentials` of the Secret `custom-data`.',
+    ).meta({ admits: passwordsInData }),
     sourceOfPrefix,
   ).optional(),
   realm: text('Name that browsers show when they ask for a password. If it is empty, they do not ask.', 128)

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
-import { list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { clientCredential, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { isSymmetric, jwtAlgorithms } from '#proxy/toolkit/credentials/jwt/algorithms.ts';
 import { JwtKeyError, keysOfSet, publicKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
@@ -31,7 +31,7 @@ const keyFields = {
         error:
           'the secret in hex, such as `6d7973656372657421`. `printf %s SECRET | xxd -p -c 256` converts it, and `valueFrom` takes it unchanged from a Secret or file',
       })
-      .meta({ secret: true }),
+      .meta(clientCredential),
   ).optional(),
   publicKey: sourced(text('Public key or certificate for the other algorithms, as PEM or hex-encoded PEM.', 65_536), {
     secrets: true,

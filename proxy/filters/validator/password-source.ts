@@ -3,7 +3,7 @@
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { isPassword, isSlow } from '#proxy/toolkit/credentials/passwords/password-hash.ts';
 import { slowHashes } from '#proxy/toolkit/credentials/passwords/slow-hashes.ts';
-import { readUsers, UserFileError, type Users, usersFrom } from '#proxy/toolkit/credentials/passwords/user-file.ts';
+import { readUsers, type Users, usersFrom } from '#proxy/toolkit/credentials/passwords/user-file.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { CustomDataError } from '#proxy/toolkit/shared-data/custom-data.ts';
@@ -56,13 +56,14 @@ const usersOfData = parsedOnce((text) => usersFrom(usersInData(text)));
 function usersOf({ users = '', userFile = '', etcdPrefix = '' }: BasicAuthSpec, scope: FilterScope): Users {
   const file = sourceOfFile(userFile);
   const data = sourceOfPrefix(etcdPrefix);
-  const field = file !== null ? 'userFile' : data !== null ? 'etcdPrefix' : 'users';
-  try {
-    if (data !== null) return usersOfData(scope.value({ valueFrom: data }));
+  if (data === null) {
     const bytes = scope.bytes(file === null ? users : { valueFrom: file });
-    return usersOfFile(listText(bytes, { name: `\`basicAuth.${field}\`` }).text);
+    return usersOfFile(listText(bytes, { name: `\`basicAuth.${file === null ? 'users' : 'userFile'}\`` }).text);
+  }
+  try {
+    return usersOfData(scope.value({ valueFrom: data }));
   } catch (error) {
-    if (!(error instanceof UserFileError) && !(error instanceof CustomDataError)) throw error;
-    throw new Error(`\`basicAuth.${field}\` ${error.message}`, { cause: error });
+    if (!(error instanceof CustomDataError)) throw error;
+    throw new Error(`\`basicAuth.etcdPrefix\` ${error.message}`, { cause: error });
   }
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
+import { clientCredential, list, regexpField, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { literalValue } from '#proxy/common/primitives/schema/syntax.ts';
 
@@ -19,6 +19,6 @@ const accepting = <T>(item: z.ZodType<T>, expression: z.ZodString) =>
 export const valuesSchema = accepting(value, pattern);
 
 /** Whoever knows an accepted value of a header passes the check, so all are credentials. */
-export const headerValuesSchema = accepting(sourced(value.meta({ secret: true })), pattern.meta({ secret: true }));
+export const headerValuesSchema = accepting(sourced(value.meta(clientCredential)), pattern.meta({ secret: true }));
 
 export type ValuesSpec = z.infer<typeof valuesSchema>;

@@ -46,18 +46,15 @@ describe('Easegress users', () => {
 });
 
 describe('malformed filter data', () => {
-  it('is reported with its line, while the previous users stay valid', async () => {
+  it('is reported with its line, and does not keep a removed user', async () => {
     const port = await reservePort();
     const manifests = { 'web.yaml': guarded(port, { userFile: 'users' }), users: '# staff\nada:abnqrLigH.z/s\n' };
     await using world = await startWorld({ manifests, via: 'in-process' });
     const findings = (): string => JSON.stringify([...world.control.statuses.all.values()]);
     expect(findings()).toContain('has a DES hash on line 2');
     await world.write('users', 'bob:x\n\ncanary\n');
-    expect(findings()).toMatch(/ValueInvalid[^}]*on line 3/);
+    expect(findings()).toContain('on line 3 that is skipped');
     expect(findings()).not.toContain('canary');
-    expect(await statuses(world, port)).toEqual([401, 200]);
-    await world.write('users', 'bob:x\n');
-    expect(findings()).not.toContain('ValueInvalid');
     expect(await statuses(world, port)).toEqual([401, 401]);
   });
 
@@ -72,8 +69,6 @@ describe('malformed filter data', () => {
   };
 
   it.each([
-    ['Secret', '2: {password: x}\n"1": {password: $9$canary}', 'has a user on line 2 whose password'],
-    ['Secret', '- key: a\n  password: x\n- key: canary', 'has a user on line 3 whose password is empty'],
     ['Secret', 'a: {password: x}\ncanary: x', 'has an entry on line 2 that is not a map'],
     ['ConfigMap', 'a: {}\nb: canary: x', 'cannot be read: invalid YAML (line 2)'],
     ['ConfigMap', '- name: a\n- b: canary', 'has an entry without `name` on line 2'],
@@ -93,7 +88,9 @@ describe('malformed filter data', () => {
     );
     await using world = await startWorld({ manifests: { 'web.yaml': web }, via: 'in-process' });
     const reported = [...world.control.statuses.all.values()];
-    const found = reported.flatMap(({ diagnostics }) => diagnostics).find(({ code }) => code === 'ValueInvalid');
+    const found = reported
+      .flatMap(({ diagnostics }) => diagnostics)
+      .find(({ code }) => ['ValueInvalid', 'InvalidField'].includes(code));
     expect(found?.message).toContain(`key "all" of ${kind} default/custom-data ${message}`);
     expect(JSON.stringify(reported)).not.toContain('canary');
     expect(await statuses(world, port)).toEqual([503, 503]);

@@ -184,10 +184,37 @@ it.each([
 });
 
 it.each([
-  ['${KEY}', 'SuspiciousValue'],
-  ['\n', 'ValueInvalid'],
-  ['one\ntwo', 'ValueInvalid'],
+  ['${KEY}', 'PlaceholderCredential'],
+  ['x7${q}Lm2', 'SuspiciousValue'],
+  ['\n', 'InvalidField'],
+  ['one\ntwo', 'InvalidField'],
 ])('reports the key %j in a Secret', (text, code) => {
   const { diagnostics } = compile(read(keys(text), server('web', 80, [route('/', 'p')]), before('p', filters.key)));
   expect(diagnostics.get('Pipeline/default/p')).toMatchObject([{ code }]);
+});
+
+it.each([
+  ['${PASSWORD}', true],
+  ['${PASSWORD:-a}', true],
+  ['$ADMIN_PASSWORD', true],
+  ['$(PASSWORD)', true],
+  ['{{ .Values.password }}', true],
+  ['x7${q}Lm2$ZZ9', false],
+  ['$ECR3T', false],
+])('the credential %s closes a pipeline that admits clients with it: %s', (text, closes) => {
+  const isClosed = (filter: object, stored = ''): boolean => {
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 's' }, stringData: { k: stored } };
+    return !compile(read(secret, before('p', { ...filter }))).upserts.some(({ unit }) => unit.kind === 'pipeline');
+  };
+  const fromSecret = { valueFrom: { secretKeyRef: { name: 's', key: 'k' } } };
+  const login = { kind: 'OIDCAdaptor', clientId: 'a', discovery: 'https://id.example', redirectURI: '/in' };
+  expect([
+    isClosed({ kind: 'Validator', basicAuth: { users: `ada:${text}` } }),
+    isClosed({ kind: 'Validator', basicAuth: { users: fromSecret } }, `ada:{PLAIN}${text}\n`),
+    isClosed({ kind: 'Validator', headers: { Authorization: { values: [`Bearer ${text}`] } } }),
+    isClosed({ kind: 'Validator', jwt: { algorithm: 'HS256', secret: fromSecret } }, text),
+    isClosed({ kind: 'Validator', signature: { accessKeys: { id: text } } }),
+    isClosed({ ...login, clientSecret: text }),
+  ]).toEqual(Array<boolean>(6).fill(closes));
+  expect(isClosed({ kind: 'RequestAdaptor', header: { set: { Authorization: text } } })).toBe(false);
 });

@@ -37,7 +37,9 @@ export function withUndecided<F extends Diagnostic>(findings: readonly F[], obje
   return findings.map((one) => {
     const isEffect = one.severity === 'error' && quotesCause(one);
     if (!isEffect && !causes.includes(one)) return one;
-    const message = `${isEffect ? 'the object that it names' : 'it'} has a variable, so it cannot be checked; substitute the variables first, as \`flux envsubst\` does`;
+    const effect =
+      one.code === 'PlaceholderCredential' ? 'its routes close unless that is filled in' : 'it cannot be checked';
+    const message = `${isEffect ? 'the object that it names' : 'it'} has a variable, so ${effect}; substitute the variables first, as \`flux envsubst\` does`;
     return { ...one, severity: 'warning', code: 'UnexpandedVariable', message, facts: undefined };
   });
 }
@@ -45,6 +47,8 @@ export function withUndecided<F extends Diagnostic>(findings: readonly F[], obje
 function isOfVariable({ code, path, message }: Diagnostic, object: RawObject | undefined): boolean {
   // Variables are never substituted in objects that come from a cluster, or that are written in Easegress's own format.
   if (object === undefined || object.imported || object.location === '') return false;
+  // The variable may also be in a Secret of the same repository.
+  if (code === 'PlaceholderCredential') return true;
   // These concern the name of a field or annotation, whatever its value.
   if (/^Unknown|Protection|Snippet/.test(code)) return false;
   const { spec, annotations } = object;

@@ -1,4 +1,4 @@
-# proves: a malformed line in a Secret is reported, and the unit is still sent, so that proxies keep the previous one.
+# proves: a malformed line in a Secret is a warning, and the unit is still sent for the other users.
 kind: Secret
 metadata: {name: users}
 stringData: {auth: "ada:sesame\nbob\n"}

@@ -1,6 +1,6 @@
 Pipeline/default/shop:
-  conditions: Accepted, ResolvedRefs False ValueInvalid, Programmed
+  conditions: Accepted, ResolvedRefs, Programmed
   findings:
     - >-
-      error ValueInvalid spec.filters[0].basicAuth.users: key "auth" of Secret default/users has no `name:hash` on
-      line 2, as htpasswd writes it
+      warning SuspiciousValue spec.filters[0].basicAuth.users: key "auth" of Secret default/users has an entry on line
+      2 that is skipped, because it is not `name:hash`; write it with `htpasswd -B`

@@ -18,6 +18,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { prefixed } from '#operator/resources/validation/finding.ts';
 import { type ConsumerSpec, expiryOf, maxKeys } from '../resources/kinds.ts';
+import { isPlaceholder } from '#operator/resources/validation/placeholder.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { notFound, about } from '#operator/compile/tenancy/references.ts';
@@ -96,6 +97,7 @@ function digestsOf(
     if (typeof text !== 'string') return fault(`has a value for ${JSON.stringify(entry)} that ${text.fault}`);
     if (text.trim() !== '') keys.push(text.trim());
   }
+  if (keys.some(isPlaceholder)) return fault('has a placeholder such as `${NAME}` instead of a key; fill it in');
   return keys.length > 0
     ? keys.map(keyDigest)
     : fault(`has no value${key === undefined ? '' : ` for ${JSON.stringify(key)}`}; add one`);

@@ -68,7 +68,7 @@ export const filterDiagnostics = {
     severity: 'error',
     isTransient: true,
     title: 'Value of a filter is malformed',
-    cause: 'A filter cannot read the users or the table in a Secret, a ConfigMap or a file.',
+    cause: 'A filter cannot read the value or the table in a Secret, a ConfigMap or a file.',
     remedy:
       'Correct the line that the message names. Until then, running proxies keep the previous version of the pipeline, and others answer 503.',
   },

@@ -20,6 +20,14 @@ export const valueDiagnostics = {
       'A command found a variable such as `${DOMAIN}` where that text is invalid. The gateway itself replaces no variables.',
     remedy: 'Fill the variables in, with `flux envsubst` or `envsubst`, and pipe the result into `-f -`.',
   },
+  PlaceholderCredential: {
+    severity: 'error',
+    isTransient: true,
+    title: 'Credential is a placeholder',
+    cause:
+      'A password or key that admits clients is only a placeholder, such as `${PASSWORD}`. The gateway replaces no variables, so anyone who has read the manifest would know the credential. The routes of the pipeline respond with 503.',
+    remedy: 'Fill the variable in before the gateway reads it, or take the value from a Secret with `valueFrom`.',
+  },
   SuspiciousValue: {
     severity: 'warning',
     title: 'Value is probably a mistake',

@@ -4,6 +4,7 @@
 //
 // Meta keys that the product reads beside `description`:
 //   secret: true          redacted in messages, pages and logs
+//   admits: (text) =>     the credentials in a secret that admit clients, none of which may be a placeholder
 //   protects: true        restricts access, so an object is refused rather than served without it
 //   restricts: true       narrows what is accepted, as do the fields below it, so a misspelling of one is an error
 //   whenAbsent: (..) =>   a warning for a default that hardly restricts
@@ -16,6 +17,9 @@ import { z } from 'zod';
 import { CidrError, CidrSet } from '../net/ip.ts';
 import { compile, maxPatternLength, RegexpError } from '../text/regexp.ts';
 import { plainRegexp } from './syntax.ts';
+
+/** The meta of a text that, as a whole, admits whoever knows it. */
+export const clientCredential = { secret: true, admits: (credential: string) => [credential] };
 
 export function text(description: string, max = 1024) {
   return z.string().max(max).meta({ description });

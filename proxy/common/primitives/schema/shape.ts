@@ -22,6 +22,8 @@ export type Shape =
 export interface FieldMeta {
   readonly description: string;
   readonly secret: boolean;
+  /** For a text with credentials that admit clients: returns those that are in cleartext. */
+  readonly admits: ((text: string) => readonly string[]) | undefined;
   readonly protects: boolean;
   /** Undefined = inherited from the containing field. */
   readonly restricts: boolean | undefined;
@@ -88,6 +90,7 @@ function deriveMeta(schema: z.ZodType): FieldMeta {
     protects: found['protects'] === true,
     restricts: typeof found['restricts'] === 'boolean' ? found['restricts'] : undefined,
     // The casts are safe because only our own schemas set this metadata.
+    admits: found['admits'] as FieldMeta['admits'],
     whenAbsent: found['whenAbsent'] as FieldMeta['whenAbsent'],
     dependency: found['dependency'] as FieldMeta['dependency'],
     syntax: found['syntax'] as FieldMeta['syntax'],

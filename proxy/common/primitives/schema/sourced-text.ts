@@ -9,7 +9,7 @@
 import { z } from 'zod';
 import { getOrInsert } from '../collections.ts';
 import { requiredText, text } from './fields.ts';
-import { metaOf, shapeOf, unwrap } from './shape.ts';
+import { type FieldMeta, metaOf, shapeOf, unwrap } from './shape.ts';
 
 const keyReference = (kind: string) =>
   z
@@ -100,6 +100,8 @@ export interface SourceUse {
   readonly byText?: true;
   /** What could hold a file's content instead. Absent if the field only takes a path. */
   readonly holder?: 'Secret' | 'ConfigMap';
+  /** Set if the text has credentials that admit clients. */
+  readonly admits?: FieldMeta['admits'];
   /** Set if the source is a module that may import others. */
   readonly code?: 'function' | 'filter';
 }
@@ -152,17 +154,23 @@ function holderOf(schema: z.ZodType, { file }: ValueSource): Pick<SourceUse, 'ho
   return { holder: metaOf(schema).format === openFormat ? 'ConfigMap' : 'Secret' };
 }
 
+function admitsOf(schema: z.ZodType): Pick<SourceUse, 'admits'> {
+  const { admits } = metaOf(schema);
+  return admits === undefined ? {} : { admits };
+}
+
 function collect(schema: z.ZodType, value: unknown, path: SourceUse['path'], found: SourceUse[]): void {
   if (value === null || !hasSources(schema)) return;
   if (typeof value === 'string') {
     const source = naming.get(unwrap(schema))?.(value) ?? null;
-    if (source !== null) found.push({ path, source, byText: true, ...holderOf(schema, source) });
+    if (source !== null) found.push({ path, source, byText: true, ...holderOf(schema, source), ...admitsOf(schema) });
   }
   if (typeof value !== 'object') return;
   const shape = shapeOf(schema);
   switch (shape.type) {
     case 'leaf':
-      if (isElsewhere(value)) found.push({ path, source: value.valueFrom, ...holderOf(schema, value.valueFrom) });
+      if (isElsewhere(value))
+        found.push({ path, source: value.valueFrom, ...holderOf(schema, value.valueFrom), ...admitsOf(schema) });
       return;
     case 'list':
       if (Array.isArray(value)) value.forEach((item, index) => collect(shape.item, item, [...path, index], found));

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
-import { flag, list, map, text } from '#proxy/common/primitives/schema/fields.ts';
+import { clientCredential, flag, list, map, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { overriddenBy } from '#proxy/common/primitives/schema/dependency.ts';
 import { headerName } from '#proxy/toolkit/fields/header-schema.ts';
@@ -50,7 +50,7 @@ export const signerFields = {
   accessKeyId: text('ID of the access key to sign with.').optional(),
   accessKeySecret: sourced(text('Secret of that access key.').meta({ secret: true })).optional(),
   accessKeys: map(
-    sourced(text('Secret.').meta({ secret: true })),
+    sourced(text('Secret.').meta(clientCredential)),
     1000,
     'Secrets for checking signatures, by access key ID.',
   ).optional(),
