@@ -15,10 +15,10 @@ export interface UsageRow {
   /** Null without a limit. */
   readonly leftToday: number | null;
   readonly leftThisMonth: number | null;
-  /** The periods of `today`, `thisMonth` and `lastMonth`, as in 2030-01-31, 2030-01 and 2029-12. Operators up to 0.8 send none. */
-  readonly date?: string;
-  readonly month?: string;
-  readonly previousMonth?: string;
+  /** The periods of `today`, `thisMonth` and `lastMonth`, as in 2030-01-31, 2030-01 and 2029-12. */
+  readonly date: string;
+  readonly month: string;
+  readonly previousMonth: string;
   /** Only for `usd`: the tokens that the amounts leave out, because their price is unknown. */
   readonly unpricedTokensToday?: number;
   readonly unpricedTokensThisMonth?: number;

@@ -32,7 +32,7 @@ const stock = new NetworkPod({ ...testPod('shop/stock', 'stock', 12), skippedPor
 const stopping = new NetworkPod(testPod('shop/stopping', 'stock', 13));
 const explicit = new NetworkPod({ ...testPod('shop/rates', 'rates', 14), explicit: { port: 8080, isUsed: true } });
 const outsider = new NetworkPod(testPod('other/outsider', 'outsider', 15));
-/** This Pod has the annotation that restores the address of earlier releases, and knows the networks of the cluster. */
+/** This Pod has the annotation that hides the addresses of its callers, and knows the networks of the cluster. */
 const legacy = new NetworkPod(testPod('shop/legacy', 'legacy', 16));
 const ports = [
   { name: 'http', port: 80, targetPort: 8080 },

@@ -7,8 +7,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { DEFAULT_STORE_LIMITS, type Message, type Store, type StoreLimits } from '../store/store.ts';
-import { script } from './lua/script.ts';
-import { decodeParcel, encodeMessage, NODE_PREFIX, routingOf } from './protocol.ts';
+import { decodeParcel, encodeMessage, routingOf } from './protocol.ts';
 import { openRedisStore } from './redis-store.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -85,12 +84,12 @@ function proxy(limits: Partial<StoreLimits> = {}) {
 }
 
 /** A proxy that runs a script only when the test calls it. By default it uses the script of the first release. */
-function manualProxy(text = releasedScript, node: string = randomUUID()) {
-  const head = { node, leaseMs: 600_000, joining: true, limits: DEFAULT_STORE_LIMITS };
+function manualProxy() {
+  const head = { node: randomUUID(), leaseMs: 600_000, joining: true, limits: DEFAULT_STORE_LIMITS };
   const texts: string[] = [];
   async function run(operations: object[], bodies: Buffer[] = []): Promise<unknown[]> {
     const batch = JSON.stringify({ ...head, operations });
-    const reply = await valkey.command('EVAL', text, 1, key('state'), batch, ...bodies.map(String));
+    const reply = await valkey.command('EVAL', releasedScript, 1, key('state'), batch, ...bodies.map(String));
     const [outcome = '', ...parcels] = reply as string[];
     for (const parcel of parcels)
       texts.push(...decodeParcel(Buffer.from(parcel), 0).messages.map((one) => String(one.payload)));
@@ -188,7 +187,7 @@ suite(`retained messages${missing}`, () => {
     expect(await valkey.command('KEYS', key('retained*'))).toEqual([]);
   });
 
-  it('data written by an older proxy is found at once, and indexed in steps', async () => {
+  it('data in format 1 is found at once, and indexed in steps', async () => {
     const older = manualProxy();
     const long = `x/${'y'.repeat(200)}`;
     await older.publish(...['$end', 'a/door', long].map((topic) => retained(topic)));
@@ -405,30 +404,14 @@ suite(`a large session${missing}`, () => {
     );
     expect((await store.list({ offset: 0, limit: 1 })).sessions).toMatchObject([{ queued: 20 }]);
   });
-
-  it.each([
-    ['subscriptions', 3000, 'again'],
-    ['messages', 0, { present: false }],
-  ])('an older proxy can finish removing its %s', async (_, filters, result) => {
-    const store = proxy();
-    await hoard(store, { filters });
-    await store[Symbol.asyncDispose]();
-    const current = manualProxy(script, `${NODE_PREFIX}manual`);
-    expect(await current.open('big', { cleanStart: true })).toEqual([result]);
-    const older = manualProxy();
-    expect(await older.open('big', { cleanStart: filters === 0 })).toEqual([{ present: false }]);
-    expect(await older.publish(message('f/1/x', 'x'))).toEqual(['noSubscribers']);
-    await older.run([{ kind: 'tick' }]);
-    const counters = ['subscriptions', 'queuedMessages', 'messageBytes'];
-    expect(await valkey.command('HMGET', key('state'), ...counters)).toEqual(['0', '0', '0']);
-  });
 });
 
 suite(`many sessions${missing}`, () => {
-  it('the session of a renamed user can be resumed at an older proxy', async () => {
+  it('a renamed user resumes a session that was stored in format 1', async () => {
+    const older = manualProxy();
+    await older.open('a', { username: 'Ada' });
+    await older.run([{ kind: 'leave' }]);
     const store = proxy();
-    await leave(await StoreClient.open(store, 'a', { username: 'ada', alias: 'ADA' }));
-    expect(await manualProxy().open('a', { username: 'ADA' })).toEqual([{ present: true }]);
     expect((await StoreClient.open(store, 'a', { username: 'ada', alias: 'Ada' })).session.present).toBe(true);
   });
 
