@@ -9,6 +9,12 @@ import { memoryLimit } from '#proxy/common/process/container-memory.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { listField, networksField } from '#proxy/common/process/list-flags.ts';
 import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.ts';
+import {
+  completeBuckets,
+  defaultBuckets,
+  maxBuckets,
+  slowSeconds,
+} from '#proxy/common/process/metrics/duration-buckets.ts';
 import { type OtelVariables, readOtelVariables } from '#proxy/telemetry/tracing/otel-variables.ts';
 import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
 import { cpuLimit } from '#proxy/common/process/machine.ts';
@@ -168,6 +174,16 @@ export const proxySettingsSchema = z.strictObject({
   compactMetrics: switchField
     .prefault('false')
     .describe('show only the request metrics that the dashboards and alerts need, with fewer buckets'),
+  durationBuckets: listField()
+    .transform((bounds) => completeBuckets(bounds.map(Number)))
+    .refine(
+      (bounds) => bounds.length <= maxBuckets && bounds.every((bound) => bound > 0 && bound < Infinity),
+      `up to ${maxBuckets - 1} positive numbers of seconds besides ${slowSeconds}, separated by commas`,
+    )
+    .prefault(defaultBuckets.join())
+    .describe(
+      `upper bounds of the histograms of durations, in seconds; ${slowSeconds} is always added, for the alerts`,
+    ),
   endpointStats: switchField
     .prefault('true')
     .describe('keep statistics for the endpoints of routes, such as GET /api/orders/*, for top and the console'),

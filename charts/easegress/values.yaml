@@ -738,6 +738,8 @@ metrics:
   annotations: {}
   # Show only the request metrics that the dashboards and alerts need: about a tenth of the series.
   compact: false
+  # Upper bounds of the proxies' histograms of durations, in seconds: up to ten, and 2.5 is added. Default: 0.005 to 10.
+  durationBuckets: []
   # Add the metrics of Easegress, such as `httpserver_total_requests`, to those of the proxies.
   easegressNames: false
   # Add the metrics of ingress-nginx, such as `nginx_ingress_controller_requests`, for its dashboards and for Flagger.

@@ -148,6 +148,7 @@ const rules: Readonly<Record<string, Json>> = {
   '*.podDisruptionBudget.minAvailable': countOrPercent,
   '*.podDisruptionBudget.maxUnavailable': countOrPercent,
   'operator.terminationGracePeriodSeconds': number(1, 86_400),
+  'metrics.durationBuckets': { type: 'array', maxItems: 10, items: { type: 'number', exclusiveMinimum: 0 } },
   'proxy.kind': oneOf('', 'Deployment', 'DaemonSet'),
   'proxy.replicaCount': count,
   'proxy.ports': { type: 'array', minItems: 1, maxItems: 64, items: portSchema() },

@@ -36,6 +36,7 @@ import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/main/metr
 import { watchOverload } from '#proxy/runtime/main/overload/watch-overload.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startServing } from '#proxy/runtime/main/serving.ts';
+import { pushMetrics } from '#proxy/runtime/main/metrics/push-metrics.ts';
 import { handOverData, manageSharedData, waitForSharedData } from '#proxy/runtime/main/shared-data.ts';
 import { registerDemandMetrics } from '#proxy/runtime/main/fleet/thread-parts.ts';
 import { answerAboutRequests } from '#proxy/telemetry/samples/questions.ts';
@@ -169,6 +170,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
     () => serving.memoryNeed.bytes,
   );
   metrics.collect((format) => backendText(serving.backends, format, settings.compactMetrics));
+  run.use(await pushMetrics(settings, serving.backends, log));
   if (settings.nginxMetrics) registerNginxMetrics(metrics, serving, settings);
   if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
   registerTlsMetrics(metrics, serving.series);

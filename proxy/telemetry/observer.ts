@@ -1,6 +1,7 @@
 // Records a finished request: counts it for its listener, owner, route, pipeline, upstreams and error, and writes its
 // access log line. The request path calls it once per request. It costs a few lookups and additions.
 
+import { slowSeconds } from '#proxy/common/process/metrics/duration-buckets.ts';
 import { addToCell, cell, count, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import { isEventStream } from '#proxy/protocols/exchange/stream-types.ts';
 import type { AccessLog } from '#proxy/telemetry/access-log/access-log.ts';
@@ -9,7 +10,7 @@ import { countError, countFailure } from '#proxy/telemetry/metrics/failures.ts';
 import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
 /** The alert EasegressRouteSlow counts longer requests as slow, unless they are streams. */
-const slowMs = 2500;
+const slowMs = slowSeconds * 1000;
 
 export function createObserver(
   series: SeriesPages,

@@ -90,6 +90,7 @@ export const wallClockReaders = [
   'proxy/telemetry/access-log/access-log-otlp.ts',
   'proxy/telemetry/otlp/collector-client.ts',
   'proxy/testing/call-function.ts',
+  'proxy/telemetry/metrics/otlp-metrics.ts',
   'proxy/toolkit/cache/fetch.ts',
   'proxy/toolkit/consumers/identify.ts',
   'proxy/toolkit/template/http/template-run.ts',

@@ -57,6 +57,9 @@ export interface ThreadSettings extends AccessLogStart, Locality {
   readonly easegressMetrics?: boolean;
   readonly nginxMetrics?: boolean;
   readonly endpointStats?: boolean;
+  readonly durationBuckets?: readonly number[] | undefined;
+  /** `metrics` is set if the proxy pushes its metrics by OTLP. */
+  readonly otel?: { readonly metrics?: object | undefined };
   readonly hooks?: RequestHooks;
 }
 

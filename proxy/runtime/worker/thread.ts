@@ -6,6 +6,8 @@ import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/common/contract/reports/upstream-events.ts';
+import { setDurationBuckets } from '#proxy/common/process/metrics/duration-buckets.ts';
+import { ResponseCounter } from '#proxy/telemetry/metrics/response-counts.ts';
 import { openStats } from '#proxy/telemetry/traffic/open-stats.ts';
 import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
 import { AddressSlots } from '#proxy/listeners/address-slots.ts';
@@ -62,6 +64,7 @@ export function assemblePlane(
   backlog: Backlog,
 ): DataPlane & Pick<DataThread, 'answers'> {
   const log = logThrough(answer);
+  setDurationBuckets(start.durationBuckets);
   const series = new SeriesPages(start.firstPage);
   const arena = new SharedArena(
     start.arena,
@@ -81,11 +84,16 @@ export function assemblePlane(
   const requests = new RequestKeeper(processNow);
   const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
   if (start.hooks !== undefined) optional.push(start.hooks.observer);
-  const backends = new BackendCounter(series, {
-    withNginx: start.nginxMetrics === true,
-    wantSlot: (name) => answer({ type: 'notice', subject: slotWanted, value: name }),
-  });
-  const observer = createObserver(series, accessLog.lines, [figures.counter, backends, requests, ...optional]);
+  const wantSlot = (name: string): void => answer({ type: 'notice', subject: slotWanted, value: name });
+  const backends = new BackendCounter(series, { withNginx: start.nginxMetrics === true, wantSlot });
+  const responses = new ResponseCounter(series, { countsAll: start.otel?.metrics !== undefined, wantSlot });
+  const observer = createObserver(series, accessLog.lines, [
+    figures.counter,
+    backends,
+    responses,
+    requests,
+    ...optional,
+  ]);
   const clock = { now: () => performance.now(), timer: runContained };
   const connectPolicy = connectPolicyOf(start);
   const tracing = new Tracing(start.tracing, {

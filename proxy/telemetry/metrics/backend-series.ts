@@ -5,7 +5,7 @@
 // request (backend-counts.ts), and the main thread then gives it a slot (proxy/runtime/main/metrics/backend-slots.ts).
 
 import type { CellHistogram } from '#proxy/common/process/metrics/cell-histogram.ts';
-import { durationBuckets } from '#proxy/common/process/metrics/series.ts';
+import { durationBuckets } from '#proxy/common/process/metrics/duration-buckets.ts';
 
 /** The object that a rule comes from, such as an Ingress. */
 export interface RouteLabels {
@@ -31,12 +31,25 @@ export interface NginxLabels {
   readonly service: string;
 }
 
+export interface ResponseLabels {
+  /** No backend has sent this status. The other responses are only counted for the export by OTLP. */
+  readonly isOwn: boolean;
+  /** Empty without that export, like `scheme`. */
+  readonly method: string;
+  readonly scheme: string;
+}
+
+/** For requests that match no route. */
+export const noRoute: RouteLabels = { kind: '', namespace: '', name: '' };
+
 export interface SeriesLabels {
   readonly route: RouteLabels;
   readonly backend: BackendLabels;
   readonly status: string;
   /** Only for Ingresses, and only with --nginx-metrics. */
   readonly nginx?: NginxLabels | undefined;
+  /** Set if the series counts the responses that clients got from the route. Its backend then has no name. */
+  readonly response?: ResponseLabels | undefined;
 }
 
 /**
@@ -60,7 +73,7 @@ export function labelsOfSeries(name: string): SeriesLabels {
  */
 const sizeBounds = [100, 1000, 10_000, 100_000, 1_000_000];
 
-/** The four histograms fill the 40 cells of a slot. Without --nginx-metrics, only `callSeconds` is used. */
+/** The four histograms fill the 40 cells of a slot. Without --nginx-metrics, a series uses only one of the first two. */
 export const backendHistograms = {
   /** Calls of the backend, until the response head or the failure. */
   callSeconds: { first: 0, bounds: durationBuckets },

@@ -31,6 +31,7 @@ export interface CollectorClient {
 const paths = {
   traces: { http: '/v1/traces', grpc: '/opentelemetry.proto.collector.trace.v1.TraceService/Export' },
   logs: { http: '/v1/logs', grpc: '/opentelemetry.proto.collector.logs.v1.LogsService/Export' },
+  metrics: { http: '/v1/metrics', grpc: '/opentelemetry.proto.collector.metrics.v1.MetricsService/Export' },
 } as const;
 
 type Signal = keyof typeof paths;

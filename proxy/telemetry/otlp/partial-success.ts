@@ -4,23 +4,31 @@
 import { gunzipSync } from 'node:zlib';
 import {
   JsonLogsSerializer,
+  JsonMetricsSerializer,
   JsonTraceSerializer,
   ProtobufLogsSerializer,
+  ProtobufMetricsSerializer,
   ProtobufTraceSerializer,
 } from '@opentelemetry/otlp-transformer';
 import type { Collector } from '#proxy/common/contract/units/collector.ts';
 
+const readers = {
+  traces: (message: Buffer, isJson: boolean) =>
+    (isJson ? JsonTraceSerializer : ProtobufTraceSerializer).deserializeResponse(message).partialSuccess?.rejectedSpans,
+  logs: (message: Buffer, isJson: boolean) =>
+    (isJson ? JsonLogsSerializer : ProtobufLogsSerializer).deserializeResponse(message).partialSuccess
+      ?.rejectedLogRecords,
+  metrics: (message: Buffer, isJson: boolean) =>
+    (isJson ? JsonMetricsSerializer : ProtobufMetricsSerializer).deserializeResponse(message).partialSuccess
+      ?.rejectedDataPoints,
+};
+
 /** An unreadable response counts as no rejections, because its status shows that the batch was accepted. */
-export function rejectedIn(body: Buffer, protocol: Collector['protocol'], signal: 'traces' | 'logs'): number {
+export function rejectedIn(body: Buffer, protocol: Collector['protocol'], signal: keyof typeof readers): number {
   const isJson = protocol === 'http/json';
   try {
     const message = protocol === 'grpc' ? unframed(body) : body;
-    const rejected: unknown =
-      signal === 'traces'
-        ? (isJson ? JsonTraceSerializer : ProtobufTraceSerializer).deserializeResponse(message).partialSuccess
-            ?.rejectedSpans
-        : (isJson ? JsonLogsSerializer : ProtobufLogsSerializer).deserializeResponse(message).partialSuccess
-            ?.rejectedLogRecords;
+    const rejected: unknown = readers[signal](message, isJson);
     // JSON encodes 64-bit numbers as strings.
     return Math.max(0, Math.floor(Number(rejected)) || 0);
   } catch {

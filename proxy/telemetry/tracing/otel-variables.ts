@@ -1,17 +1,23 @@
-// OpenTelemetry's standard environment variables, as defaults for the flags of tracing and of the access log
-// (https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/).
+// OpenTelemetry's standard environment variables, as defaults for the flags of tracing and of the access log, and for
+// the export of metrics (https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/).
 //
-// Unlike in an SDK, an export needs OTEL_TRACES_EXPORTER or OTEL_LOGS_EXPORTER. Some clusters give every Pod an endpoint,
+// Unlike in an SDK, an export needs its own variable, such as OTEL_TRACES_EXPORTER. Some clusters give every Pod an endpoint,
 // and a gateway must not start to export all of its requests for that reason alone. For the same reason, a mistake in
 // these variables turns its export off but does not stop the proxy.
 
-import { collectorUrl } from '#proxy/common/contract/units/collector.ts';
+import { type Collector, collectorUrl } from '#proxy/common/contract/units/collector.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { pairsOf, readAuthorities } from './settings.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+export interface MetricExport {
+  readonly collector: Collector;
+  readonly intervalMs: number;
+}
+
 export interface OtelVariables {
+  readonly metrics?: MetricExport | undefined;
   /** As variables of the proxy, such as EASEGRESS_TRACING_ENDPOINT. */
   readonly defaults: Environment;
   /** Attributes of the service, for spans and log records. */
@@ -41,13 +47,13 @@ export function readOtelVariables(
   };
   const mistakes: string[] = [];
   if (isTrue(take('SDK_DISABLED'), unused)) return { defaults: {}, resource: {}, unused: [], mistakes };
-  const unlessMistaken = (read: () => Environment): Environment => {
+  const unlessMistaken = <T>(read: () => T): T | undefined => {
     try {
       return read();
     } catch (error) {
       if (!(error instanceof SettingsError)) throw error;
       mistakes.push(error.message);
-      return {};
+      return undefined;
     }
   };
   const exports = (signal: string): boolean => {
@@ -63,7 +69,8 @@ export function readOtelVariables(
   };
   const sampler = 'EASEGRESS_TRACING_ENDPOINT' in defaults ? take('TRACES_SAMPLER') : null;
   const ignoresParent = sampler !== null && !/^parentbased_/i.test(sampler.value);
-  return { defaults, resource, ignoresParent, unused: [...unused].toSorted(), mistakes };
+  const metrics = exports('METRICS') ? unlessMistaken(() => metricExportOf(take, unused)) : undefined;
+  return { defaults, resource, metrics, ignoresParent, unused: [...unused].toSorted(), mistakes };
 }
 
 function isTrue(variable: ReturnType<Take>, unused: Set<string>): boolean {
@@ -121,8 +128,27 @@ function logDefaults(take: Take, unused: Set<string>): Environment {
   };
 }
 
+function metricExportOf(take: Take, unused: Set<string>): MetricExport {
+  const { url, protocol, headers = '', caFile } = collectorOf(take, 'METRICS', unused);
+  const interval = take('METRIC_EXPORT_INTERVAL')?.value ?? '60000';
+  if (!/^[1-9]\d{2,7}$/.test(interval)) {
+    const typed = JSON.stringify(interval);
+    throw new SettingsError(`OTEL_METRIC_EXPORT_INTERVAL: ${typed} is invalid; expected 100 or more milliseconds`);
+  }
+  const pairs = pairsOf(headers, 'OTEL_EXPORTER_OTLP_HEADERS').map(
+    ([name, value]) => [name.toLowerCase(), value] as const,
+  );
+  const trust = caFile === undefined ? {} : { ca: readAuthorities(caFile, 'OTEL_EXPORTER_OTLP_CERTIFICATE') };
+  return {
+    collector: { url, protocol, headers: Object.fromEntries(pairs), gzip: true, ...trust },
+    intervalMs: Number(interval),
+  };
+}
+
+const protocols = ['grpc', 'http/protobuf', 'http/json'] as const;
+
 /** Messages quote neither the endpoint nor the headers, which may hold a key. */
-function collectorOf(take: Take, signal: 'TRACES' | 'LOGS', unused: Set<string>) {
+function collectorOf(take: Take, signal: 'TRACES' | 'LOGS' | 'METRICS', unused: Set<string>) {
   const option = (name: string) => take(`EXPORTER_OTLP_${signal}_${name}`, `EXPORTER_OTLP_${name}`);
   const endpoint = option('ENDPOINT');
   if (endpoint === null) throw new SettingsError(`OTEL_${signal}_EXPORTER needs OTEL_EXPORTER_OTLP_ENDPOINT`);
@@ -130,9 +156,10 @@ function collectorOf(take: Take, signal: 'TRACES' | 'LOGS', unused: Set<string>)
   if (href === null) throw new SettingsError(`${endpoint.name}: expected an http or https URL without a user name`);
   const url = new URL(href);
   const configured = option('PROTOCOL');
-  const protocol = configured?.value.toLowerCase() ?? (url.port === '4317' ? 'grpc' : 'http/protobuf');
-  if (!['grpc', 'http/protobuf', 'http/json'].includes(protocol)) {
-    const typed = JSON.stringify(protocol);
+  const written = configured?.value.toLowerCase() ?? (url.port === '4317' ? 'grpc' : 'http/protobuf');
+  const protocol = protocols.find((known) => known === written);
+  if (protocol === undefined) {
+    const typed = JSON.stringify(written);
     throw new SettingsError(`${configured?.name}: ${typed} is invalid; expected one of grpc, http/protobuf, http/json`);
   }
   if (endpoint.name === 'OTEL_EXPORTER_OTLP_ENDPOINT' && protocol !== 'grpc') {

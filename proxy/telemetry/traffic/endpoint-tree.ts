@@ -6,7 +6,14 @@
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { methodLabel } from '#proxy/telemetry/metrics/backend-labels.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
-import { type Endpoint, type EndpointMeters, type EndpointRoom, type MeterName, type Sample, TrafficMeter } from './meter.ts';
+import {
+  type Endpoint,
+  type EndpointMeters,
+  type EndpointRoom,
+  type MeterName,
+  type Sample,
+  TrafficMeter,
+} from './meter.ts';
 
 export const endpointLimits = { perRoute: 500, valuesPerPosition: 40, depth: 8, segmentLength: 24 } as const;
 

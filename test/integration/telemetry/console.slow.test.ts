@@ -59,7 +59,7 @@ beforeAll(async () => {
     object('HTTPServer', 'tls', { address: '127.0.0.1', port: await reservePort(), ...inline(pair), rules: [] }),
     proxying('echo', echoPort),
     proxying('down', await reservePort()),
-    pipeline('guarded', [...filters, { ...filters[0], name: 'forgotten' }], { flow }),
+    pipeline('guarded', [...filters, { name: 'forgotten', kind: 'BandwidthLimiter', bytesPerSecond: 1024 }], { flow }),
     pipeline('idle', [
       {
         name: 'mock',
@@ -236,6 +236,10 @@ describe('traffic', () => {
     expect((await client.get('/api/graph', { focus: id })).nodes).toHaveLength(5);
     expect(await client.get('/api/figures', { id })).toMatchObject({ requests: 3, codes: { 200: 3 } });
     expect(await client.get('/api/figures', { id: 'all' })).toMatchObject({ requests: 4, errors: 1 });
+    const down = nodes.find(({ kind }) => kind === 'route')?.id ?? '';
+    expect((await client.get('/api/endpoints', { id: down })).rows).toMatchObject([
+      { name: 'GET /down', codes: { 503: 1 } },
+    ]);
   });
 
   it('finds the slowest route, which is neither failing nor busy', async () => {

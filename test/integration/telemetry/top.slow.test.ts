@@ -77,6 +77,8 @@ describe('easegress top', () => {
     expect(await names('--sort', 'failures', '--limit', '1')).toEqual(['/cart*']);
     expect(await names('--view', 'listeners')).toEqual([expect.stringMatching(/^http 127\.0\.0\.1:\d+$/)]);
     expect(await names('--view', 'hosts')).toEqual([expect.stringMatching(/^\* on port \d+$/)]);
+    expect(await names('--view', 'endpoints', '--limit', '2')).toEqual(['GET /home in /home*', 'GET /cart in /cart*']);
+    expect(await names('--view', 'endpoints', '--sort', 'failures', 'pipeline/cart')).toEqual(['GET /cart in /cart*']);
     expect(await names('--view', 'pipelines')).toEqual(['home', 'cart', 'closed']);
     expect(await names('--view', 'filters')).toEqual(['mock', 'proxy', 'sign']);
     expect(await names('--view', 'pools')).toEqual(['proxy#main']);

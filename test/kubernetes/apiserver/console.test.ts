@@ -136,6 +136,7 @@ it('shows a tenant nothing of another tenant, and no live requests without https
   await expect(tenant.get('/api/figures', { id: own.replace(gateway.namespace.name, other.name) })).rejects.toThrow(
     /^404/,
   );
+  await expect(tenant.get('/api/endpoints', { id: pages.routes.rows[0]?.id ?? '' })).rejects.toThrow(/^403/);
   for (const path of ['/api/failures', '/api/sample', '/api/proxies'] as const) {
     await expect(tenant.get(path)).rejects.toThrow(/^403/);
   }

@@ -153,6 +153,9 @@ spec:
             {{- if (.Values.metrics).compact }}
             - --compact-metrics=true
             {{- end }}
+            {{- with (.Values.metrics).durationBuckets }}
+            - --duration-buckets={{ join "," . }}
+            {{- end }}
             {{- if (.Values.metrics).easegressNames }}
             - --easegress-metrics=true
             {{- end }}

@@ -6,7 +6,8 @@
 
 import type { Exemplar } from './exemplars.ts';
 import { escapeLabel, familyHead, numberText, type Format, type MetricHelp } from './exposition.ts';
-import { cell, durationBuckets } from './series.ts';
+import { durationBuckets, slowSeconds } from './duration-buckets.ts';
+import { cell } from './series.ts';
 
 export interface SeriesFamily {
   /** `easegress_route`: every name of the family begins with it. */
@@ -58,8 +59,8 @@ const eventMetrics = {
 export const gaugeMark = 'gauge ';
 
 const codeClasses = ['none', '1xx', '2xx', '3xx', '4xx', '5xx'];
-const bounds = [...durationBuckets.map(String), '+Inf'];
-const briefBounds = ['0.1', '0.5', '2.5', '+Inf'];
+/** A brief histogram has the first bound that reaches each of these. */
+const briefSeconds = [0.1, 0.5, slowSeconds];
 
 export function requestsOf(row: Row): number {
   let total = 0;
@@ -150,11 +151,13 @@ export function histogramText(
   let total = 0;
   let fast = 0;
   let lines = '';
-  for (const [bucket, bound] of bounds.entries()) {
+  const briefBounds = isBrief ? briefSeconds.map((least) => durationBuckets.find((bound) => bound >= least)) : [];
+  for (let bucket = 0; bucket <= durationBuckets.length; bucket++) {
+    const bound = durationBuckets[bucket] ?? '+Inf';
     const requests = row.value(cell.bucket + bucket);
     total += requests;
     if (bound === briefBounds[0]) fast = total;
-    if (isBrief && !briefBounds.includes(bound)) continue;
+    if (isBrief && bound !== '+Inf' && !briefBounds.includes(bound)) continue;
     const exemplar = requests > 0 && format === 'openmetrics' ? row.exemplar(bucket) : null;
     lines += `${beginning}${bound}"} ${total}${exemplar === null ? '' : exemplarText(exemplar)}\n`;
   }

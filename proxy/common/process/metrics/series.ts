@@ -5,6 +5,7 @@
 // Slot 0 is the sink: names that got no slot because the cap was reached are counted there and shown nowhere else. Slot
 // 1 holds the thread's own counters, and slot 2 the number of requests per error.
 
+import { durationBuckets, maxBuckets } from './duration-buckets.ts';
 import { exemplarBytes, ExemplarTable, type Exemplar } from './exemplars.ts';
 
 export const slotsPerPage = 256;
@@ -16,9 +17,6 @@ const awaitedSlot = -1;
 export const threadSlot = 1;
 export const errorSlot = 2;
 export const firstSlot = 3;
-
-/** Upper bounds of the histogram, in seconds; one more bucket above them. */
-export const durationBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const;
 
 /** Cells of a slot. Codes: 0 = no response, 1 to 5 = 1xx to 5xx. From `failure` on, one per failure reason. */
 export const cell = {
@@ -72,7 +70,7 @@ export const tunnelCells = {
 
 export const pageBytes = slotsPerPage * cell.perSlot * Float64Array.BYTES_PER_ELEMENT;
 /** The exemplars of a thread follow the slots of its first page. They take no physical memory until there are traces. */
-export const firstPageBytes = pageBytes + exemplarBytes(durationBuckets.length + 1);
+export const firstPageBytes = pageBytes + exemplarBytes(maxBuckets + 1);
 
 /** Points to the counters of one name. Built units keep it; `cells` and `base` change when the slot is released. */
 export interface SeriesHandle {

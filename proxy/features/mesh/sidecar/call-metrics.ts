@@ -5,7 +5,7 @@ import { gatewayId } from '#proxy/common/contract/mesh-identity.ts';
 import { sidecarListener, type MeshServiceName, type SidecarSide } from '#proxy/common/contract/sidecar.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { familyHead, labelText, type Format } from '#proxy/common/process/metrics/exposition.ts';
-import { durationBuckets } from '#proxy/common/process/metrics/series.ts';
+import { defaultBuckets } from '#proxy/common/process/metrics/duration-buckets.ts';
 import type { RequestObserver, RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { parseMeshUnit } from '#proxy/common/contract/units/names.ts';
 
@@ -27,7 +27,7 @@ const sweepIntervalMs = 60_000;
 const sides = ['incoming', 'outgoing'] as const;
 const unknown = { namespace: '', name: 'unknown' };
 const other = { namespace: '', name: 'other' };
-const bounds = [...durationBuckets.map(String), '+Inf'];
+const bounds = [...defaultBuckets.map(String), '+Inf'];
 const grpcStep = 1000;
 /** Codes that gRPC does not define are counted as UNKNOWN. Otherwise a server could create any number of series. */
 const [unknownGrpcStatus, lastGrpcStatus] = [2, 16];
@@ -48,7 +48,7 @@ class Calls {
   add({ status, grpcStatus = -1, durationMs }: RequestRecord): void {
     const seconds = durationMs / 1000;
     let bucket = 0;
-    while (seconds > (durationBuckets[bucket] ?? Infinity)) bucket++;
+    while (seconds > (defaultBuckets[bucket] ?? Infinity)) bucket++;
     this.buckets[bucket] = (this.buckets[bucket] ?? 0) + 1;
     this.seconds += seconds;
     this.idleSince = null;

@@ -1,11 +1,11 @@
 // Renders the metrics `easegress_backend_*`, which count the responses of each backend of each route under the names
-// that users wrote.
+// that users wrote, and the count of the responses that the gateway has made itself.
 //
 // No label is called `namespace` or `service`, because Prometheus uses those labels for the namespace and Service of
 // the scraped proxy.
 
 import { countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
-import { familyHead, type Format } from '#proxy/common/process/metrics/exposition.ts';
+import { familyHead, type Format, labelText } from '#proxy/common/process/metrics/exposition.ts';
 import { histogramText } from '#proxy/common/process/metrics/series-text.ts';
 import { cell } from '#proxy/common/process/metrics/series.ts';
 import { backendHistograms } from '#proxy/telemetry/metrics/backend-series.ts';
@@ -21,7 +21,12 @@ const durations = {
   help: 'Duration of the calls of a backend of a route, until the response head.',
 };
 
-const { callSeconds } = backendHistograms;
+const ownResponses = {
+  name: 'easegress_gateway_responses_total',
+  help: 'Responses whose status no backend has sent, such as refusals, redirects and cache hits, by route and status.',
+};
+
+const { callSeconds, requestSeconds } = backendHistograms;
 
 /**
  * Prometheus misses the counts with which a series first appears, so the series of these statuses are written as zero
@@ -50,5 +55,16 @@ export function* backendText(slots: BackendSlots, format: Format, isCompact: boo
     const row = { labelValue: labels, value, exemplar: () => null };
     const shown = { name: durations.name, label: labels, isBrief: isCompact };
     yield countOf(callSeconds, sum) === 0 ? '' : histogramText(row, shown, format);
+  }
+  yield familyHead(ownResponses, 'counter', format);
+  for (const { series } of slots.all()) {
+    const own = series.filter(({ labels }) => labels.response?.isOwn === true);
+    const byLabels = Map.groupBy(own, ({ labels: { route, status } }) =>
+      labelText({ route_namespace: route.namespace, route_kind: route.kind, route_name: route.name, status }),
+    );
+    yield Array.from(
+      byLabels,
+      ([labels, same]) => `${ownResponses.name}{${labels}} ${countOf(requestSeconds, summed(same))}\n`,
+    ).join('');
   }
 }

@@ -11,6 +11,7 @@ import { nginxHostOf } from '#proxy/telemetry/metrics/backend-labels.ts';
 import {
   backendHistograms,
   labelsOfSeries,
+  noRoute,
   type RouteLabels,
   type SeriesLabels,
   seriesName,
@@ -118,10 +119,16 @@ export class BackendSlots {
   private classSlotOf(
     group: SeriesGroup,
     name: string,
-    { route, backend, status, nginx }: SeriesLabels,
+    { route, backend, status, nginx, response }: SeriesLabels,
   ): number | null {
     if (group.series.length === 0 || !/^[2-5]/.test(status)) return null;
-    const labels = { route, backend, status: `${status.charAt(0)}xx`, nginx: nginx && { ...nginx, method: 'OTHER' } };
+    const labels = {
+      route,
+      backend,
+      status: `${status.charAt(0)}xx`,
+      nginx: nginx && { ...nginx, method: 'OTHER' },
+      response,
+    };
     group.countedByClass.add(name);
     group.names.add(seriesName(labels));
     return this.slotOf(group, labels, classFamily);
@@ -134,7 +141,7 @@ export class BackendSlots {
   sweep(unitNames: Iterable<string>, threads: Threads): void {
     if (this.backends.size === 0) return;
     const { table } = this.deps;
-    const routeKeys = new Set([...unitNames].flatMap(keysOfRule));
+    const routeKeys = new Set([keyOf(noRoute), ...[...unitNames].flatMap(keysOfRule)]);
     const ended: string[] = [];
     for (const backend of this.backends.values()) {
       for (const [key, group] of backend.groups) {
