@@ -31,15 +31,17 @@ export const functionFilter = defineFilter({
   create(spec, scope) {
     const registry = scope.thread().once('functions', (thread) => new Registry(thread));
     const held = registry.hold(scope.tenant, spec.function);
-    return new FunctionFilter({ held, gate: new Gate(spec, scope, held) });
+    return new FunctionFilter({ held, gate: new Gate(spec, scope, held) }, cronGuardUnit(scope.tenant, spec.function));
   },
 });
 
 class FunctionFilter implements FilterInstance<Result>, AsyncCallContext {
   readonly gate: Gate;
   readonly held: HeldFunction;
+  private readonly cronGuard: string;
 
-  constructor({ gate, held }: AsyncCallContext) {
+  constructor({ gate, held }: AsyncCallContext, cronGuard: string) {
+    this.cronGuard = cronGuard;
     this.gate = gate;
     this.held = held;
   }
@@ -68,7 +70,7 @@ class FunctionFilter implements FilterInstance<Result>, AsyncCallContext {
   private callUnlessForged(ctx: RequestContext, request: PipelineRequest): ResultOrToken<Result> {
     const { takesEvents, runner } = this.gate.spec;
     const marks = cronHeadersIn(request.headers);
-    if (marks.length > 0 && !this.hasPassedCronGuard(ctx)) {
+    if (marks.length > 0 && !ctx.login.routeStages().some(({ name }) => name === this.cronGuard)) {
       if (marks.some(isEventHeader)) return this.refuse(ctx, 403, forgedEvent);
       for (const name of marks) request.headers.delete(name);
     }
@@ -81,11 +83,6 @@ class FunctionFilter implements FilterInstance<Result>, AsyncCallContext {
       if (isForged === undefined && !runner) return this.refuse(ctx, 400, 'the event is not JSON in UTF-8');
       return this.call(ctx, request);
     });
-  }
-
-  private hasPassedCronGuard({ login }: RequestContext): boolean {
-    const guard = cronGuardUnit(this.gate.scope.tenant, this.gate.spec.function);
-    return login.routeStages().some(({ name }) => name === guard);
   }
 
   private refuse(ctx: RequestContext, status: number, reason: string): Result {
