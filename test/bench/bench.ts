@@ -77,6 +77,7 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   'mqtt-sqlite': () => program('mqtt-sqlite.ts'),
   filters: async (own) => (await import('./in-process/filters.ts')).measureFilters(await plainCost(own)),
   observer: async (own) => (await import('./in-process/observer.ts')).measureObserver(own.dir, await plainCost(own)),
+  endpoints: async (own) => (await import('./in-process/endpoints.ts')).measureEndpoints(await plainCost(own)),
   tracing: async (own) => (await import('./in-process/tracing.ts')).measureTracing(await plainCost(own)),
   lookup: async (own) => (await import('./in-process/lookup.ts')).lookupFigures(await plainCost(own)),
   api: async (own) => (await import('./in-process/api.ts')).measureApiFilters(await plainCost(own)),

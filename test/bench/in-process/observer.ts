@@ -94,7 +94,7 @@ async function manyBusyRoutes(): Promise<Figure> {
   const series = seriesFor(records);
   const clock = new FakeClock();
   const before = usedBytes();
-  const { counter } = openStats({ series, now: clock.now, timer: clock.timer });
+  const { counter } = openStats({ series, now: clock.now, timer: clock.timer, countsEndpoints: false });
   for (let step = 0; step <= 60; step++) {
     for (let n = 0; n < manyRoutes; n++) counter.done(varied(records, step * manyRoutes + n));
     clock.advance(15_000);
