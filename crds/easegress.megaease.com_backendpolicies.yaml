@@ -437,6 +437,11 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                       description: 'Parts of the request to hash for `consistentHash`. Default: `headerHashKey` if set, else the client address.'
                       x-kubernetes-list-type: atomic
+                    hashVariable:
+                      type: string
+                      minLength: 1
+                      maxLength: 256
+                      description: Name of a variable that a Rewriter has set. Unless it is blank, `consistentHash` hashes it instead of `hashKey`.
                     slowStart:
                       type: string
                       maxLength: 64

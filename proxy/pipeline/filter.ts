@@ -34,6 +34,8 @@ export interface PipelineRequest extends RequestHead {
   body: Body | null;
   /** The client's raw bytes after an accepted upgrade; only in namespace DEFAULT. */
   tunnel: Body | null;
+  /** The forwarding headers that were removed, because the peer that sent them is not trusted. */
+  droppedForwarding?: HeaderList | null | undefined;
   /** The client's deadline for a gRPC call, on the performance.now() clock; absent if it set none. */
   deadline?: number | undefined;
   /** The JSON Web Token of this request, once a filter has verified it. */

@@ -34,6 +34,7 @@ export function copyOfRequest(request: PipelineRequest): PipelineRequest {
     finalize,
     host: request.host,
     cacheKeyHeaders: request.cacheKeyHeaders,
+    droppedForwarding: request.droppedForwarding,
   } satisfies Record<CopiedField, unknown>;
 }
 

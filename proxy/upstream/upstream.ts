@@ -34,6 +34,8 @@ export interface RelayedClient {
   readonly localPort: number;
   /** The address of the TCP peer or of its PROXY header, regardless of forwarding headers. */
   readonly peerAddress?: string;
+  /** The key for a hashing policy, if it cannot be read from the outgoing request. */
+  readonly hashKey?: string;
 }
 
 export interface ClientLink {

@@ -180,6 +180,18 @@ describe('what a route, an Ingress or a pool states', () => {
     expect(findingsOf(compiler).filter((text) => !text.includes('AnnotationsWork'))).toEqual([]);
   });
 
+  const byPath = { loadBalance: { policy: 'consistentHash', hashKey: [{ source: 'path' }] } };
+  const ofService = policy('key', { kind: 'Service', name: 'app' }, byPath);
+  it.each([
+    ['a route with a policy', true, [edgeRoute('r'), ofService]],
+    ['a pool with a policy', true, [proxying(), ofService]],
+    ['a pool with its own key', undefined, [proxying(byPath), ofService]],
+  ])('decides whether a hash reads the URL that the client sent: %s gives %s', (_, asSent, objects) => {
+    expect(contentsOf(compiled(objects)).map(({ selection }) => selection)).toEqual([
+      { policy: 'consistentHash', key: [{ source: 'path', name: '' }], asSent },
+    ]);
+  });
+
   it.each([
     ['an annotation', true, nginx('proxy-next-upstream', 'off')],
     ['a rule', true, edgeRoute('r', { retry: { attempts: 0 } })],

@@ -20,10 +20,14 @@ type Balancing = Pick<
 /** RFC 9110 5.6.2: names of headers, cookies and methods. */
 export const token = /^[\w!#$%&'*+.^`|~-]+$/;
 
-export function balancingOf(pool: Pool, warn: Warn): Balancing {
+const urlSources: ReadonlySet<KeyPart['source']> = new Set(['host', 'path', 'query', 'uri']);
+
+/** `hashesAsSent`: a hash reads the URL of the client's request instead of that of the outgoing request. */
+export function balancingOf(pool: Pool, warn: Warn, hashesAsSent = false): Balancing {
   // Registries give their instances weights. While these are equal, the weighted policy is plain round robin.
   const { policy = hasRegistry(pool) ? 'weightedRoundRobin' : 'roundRobin', stickySession, hashKey } = pool.loadBalance;
   const selection = selectionOf({ ...pool.loadBalance, policy });
+  const readsUrl = selection?.key.some(({ source }) => urlSources.has(source)) === true;
   const isMcp = stickySession?.mode === 'McpSession';
   const sticky = stickySession === undefined || isMcp ? null : stickyOf(stickySession, warn);
   const slowStart = slowStartOf(pool.loadBalance, warn);
@@ -42,7 +46,7 @@ export function balancingOf(pool: Pool, warn: Warn): Balancing {
   }
   return {
     balancer: basicPolicy(policy),
-    ...(selection === null ? {} : { selection }),
+    ...(selection === null ? {} : { selection: { ...selection, ...(hashesAsSent && readsUrl && { asSent: true }) } }),
     ...(sticky === null ? {} : { sticky }),
     ...(isMcp ? { sessionHeader: 'mcp-session-id' } : {}),
     ...(slowStart === 0 ? {} : { slowStart }),
@@ -70,6 +74,12 @@ export function* hashKeysWithoutPolicy(
   }
 }
 
+/** Whether a BackendPolicy gives the pool its hash key. Such a key means the same behind every route and Pipeline. */
+export function inheritsHashKey(applied: AppliedPolicies | null): boolean {
+  const paths = ['loadBalance.hashKey', 'loadBalance.headerHashKey'];
+  return applied !== null && paths.some((path) => policiesBehind(applied, path).length > 0);
+}
+
 function hasEndpoints(pool: Pool): boolean {
   return pool.service !== undefined || hasRegistry(pool);
 }
@@ -90,7 +100,8 @@ function basicPolicy(policy: LoadBalance['policy']): UpstreamContent['balancer']
   return policy === 'random' ? policy : 'roundRobin';
 }
 
-function selectionOf({ policy = 'roundRobin', headerHashKey = '', hashKey = [] }: LoadBalance) {
+function selectionOf(balance: LoadBalance): NonNullable<Balancing['selection']> | null {
+  const { policy = 'roundRobin', headerHashKey = '', hashKey = [], hashVariable } = balance;
   const modulo = (part: KeyPart) => ({ policy: 'moduloHash' as const, key: [part] });
   switch (policy) {
     case 'roundRobin':
@@ -106,9 +117,12 @@ function selectionOf({ policy = 'roundRobin', headerHashKey = '', hashKey = [] }
       return modulo(keyPart('header', headerHashKey));
     case 'cookieHash':
       return modulo(keyPart('header', 'cookie'));
-    case 'consistentHash':
-      if (hashKey.length > 0) return { policy, key: hashKey.map(({ source, name }) => keyPart(source, name)) };
-      return { policy, key: [headerHashKey === '' ? keyPart('clientAddress') : keyPart('header', headerHashKey)] };
+    case 'consistentHash': {
+      const key = hashKey.map(({ source, name }) => keyPart(source, name));
+      if (key.length === 0 && headerHashKey !== '') key.push(keyPart('header', headerHashKey));
+      if (hashVariable !== undefined) return { policy, key, variable: hashVariable.toLowerCase() };
+      return { policy, key: key.length > 0 ? key : [keyPart('clientAddress')] };
+    }
   }
 }
 

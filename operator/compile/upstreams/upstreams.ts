@@ -16,7 +16,7 @@ import { isLoopbackHost } from '#proxy/common/primitives/net/proxy-variables.ts'
 import { poolTitle, standbyOf, unitName } from '#proxy/common/contract/units/names.ts';
 import { type AppliedPolicies, applyPolicies, policiesBehind, withPolicyNote } from '../backend-policies/apply.ts';
 import { type FittedBackend, fitToBackend } from '../backend-policies/fit.ts';
-import { balancingOf, hashKeysWithoutPolicy, type Warn } from './balancing.ts';
+import { balancingOf, hashKeysWithoutPolicy, inheritsHashKey, type Warn } from './balancing.ts';
 import { clusterNamesOf, isNameOutsideCluster } from './cluster-names.ts';
 import { emit } from '../engine/emit.ts';
 import { endpointsCell } from './endpoints.ts';
@@ -285,7 +285,7 @@ function upstreamOf(
     servers,
     ...(pool.protocol === undefined ? {} : { protocol: pool.protocol }),
     endpoints,
-    ...balancingOf(pool, warn),
+    ...balancingOf(pool, warn, filter.scope !== undefined || inheritsHashKey(applied)),
     ...(filter.scope?.persistence && { persistence: filter.scope.persistence }),
     ...(filter.scope?.isInSplit === true && { isInSplit: true }),
     ...healthOf(fitted?.pool ?? pool, warn, filter.values),

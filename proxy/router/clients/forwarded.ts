@@ -9,7 +9,7 @@
 
 import { normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { Scheme } from '#proxy/protocols/exchange/exchange.ts';
-import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
+import { HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import { type CidrSet, ipVersion, unmapped } from '#proxy/common/primitives/net/ip.ts';
 import { validAuthority } from '#proxy/protocols/http/authority.ts';
 import { validToken } from '#proxy/protocols/http/chars.ts';
@@ -29,12 +29,27 @@ export interface Hop {
   readonly requestId: string;
 }
 
-export function writeForwarded(headers: HeaderList, hop: Hop, trusted: CidrSet): void {
+/** Returns the forwarding headers that were removed because the peer is not trusted, or null. */
+export function writeForwarded(headers: HeaderList, hop: Hop, trusted: CidrSet): HeaderList | null {
   headers.watch(null);
+  let dropped: HeaderList | null = null;
   if (trusted.size > 0 && trusted.has(hop.peer)) addTo(headers, hop, trusted);
-  else if (hop.realIp === hop.peer || hop.realIp === undefined) replace(headers, hop);
-  else replaceExceptAddresses(headers, hop, hop.realIp);
+  else if (hop.realIp === hop.peer || hop.realIp === undefined) dropped = replace(headers, hop);
+  else dropped = replaceExceptAddresses(headers, hop, hop.realIp);
   headers.watch(followChange);
+  return dropped;
+}
+
+/**
+ * A forwarding header as the peer sent it, trusted or not. If it sent none, that is the value which the gateway has written.
+ * `dropped` is the result of writeForwarded().
+ */
+export function sentForwardingHeader(headers: HeaderList, dropped: HeaderList | null, lower: string): string {
+  const [current, sent] = [headers.joined(lower), dropped?.joined(lower) ?? ''];
+  // The last address is that of the peer.
+  if (lower === 'x-forwarded-for') return sent || current.replace(/,[^,]*$/, '');
+  // Only a filter can have set any other header, as a login does with X-Forwarded-User.
+  return /^(?:forwarded|x-request-id|x-forwarded-(?:proto|host|port))$/.test(lower) ? sent || current : current || sent;
 }
 
 /** Makes Forwarded, if there is one, agree with the X-Forwarded-* fields, now and after later changes. */
@@ -60,8 +75,8 @@ export function forwardedHost(headers: HeaderList): string {
 }
 
 /** Host and ID were validated when they were parsed or generated. Only the address needs a check. */
-function replace(headers: HeaderList, hop: Hop): void {
-  dropForwardingHeaders(headers, hop.requestId !== '');
+function replace(headers: HeaderList, hop: Hop): HeaderList | null {
+  const dropped = dropForwardingHeaders(headers, hop.requestId !== '');
   if (ipVersion(hop.peer) === 0) headers.append('X-Forwarded-For', hop.peer);
   else headers.appendValid('X-Forwarded-For', hop.peer);
   headers.appendValid('X-Forwarded-Proto', hop.scheme);
@@ -69,19 +84,21 @@ function replace(headers: HeaderList, hop: Hop): void {
   headers.appendValid('X-Forwarded-Port', portOf(hop.host, hop.scheme));
   headers.appendValid('Forwarded', element(hop));
   if (hop.requestId !== '') headers.appendValid('X-Request-Id', hop.requestId);
+  return dropped;
 }
 
 /** Entries of X-Forwarded-For to the left of the client's address are dropped, because the client may have invented them. */
-function replaceExceptAddresses(headers: HeaderList, hop: Hop, realIp: string): void {
+function replaceExceptAddresses(headers: HeaderList, hop: Hop, realIp: string): HeaderList | null {
   const sent = headers
     .joined('x-forwarded-for')
     .split(',')
     .slice(-maxElements)
     .map((entry) => unmapped(parseForwardedAddress(entry.trim())) || 'unknown');
   const proxies = sent.slice(sent.lastIndexOf(realIp) + 1);
-  replace(headers, hop);
+  const dropped = replace(headers, hop);
   headers.set('X-Forwarded-For', [realIp, ...proxies, hop.peer].join(', '));
   alignForwarded(headers);
+  return dropped;
 }
 
 /** Appends a trusted peer to the chain that it sent. */
@@ -239,14 +256,16 @@ function isToken(host: string): boolean {
   return true;
 }
 
-function dropForwardingHeaders(headers: HeaderList, withId: boolean): void {
+function dropForwardingHeaders(headers: HeaderList, withId: boolean): HeaderList | null {
   const { names, values } = headers;
+  let dropped: HeaderList | null = null;
   let to = 0;
   let { checked } = headers;
   for (let from = 0; from < names.length; from++) {
     const name = names[from] as string;
     if (isOwnHeader(name, withId)) {
       if (from < headers.checked) checked--;
+      (dropped ??= new HeaderList()).append(name, values[from] as string);
       continue;
     }
     if (to !== from) {
@@ -255,10 +274,11 @@ function dropForwardingHeaders(headers: HeaderList, withId: boolean): void {
     }
     to++;
   }
-  if (to === names.length) return;
+  if (dropped === null) return null;
   headers.checked = checked;
   names.length = to;
   values.length = to;
+  return dropped;
 }
 
 /** A trusted peer vouches for the usual spellings only. It passes on a client's `X_Forwarded_For` like any other header. */

@@ -58,12 +58,17 @@ export function forwardedRequest(
     version: exchange.version,
     body: (rerouting?.formerRequest ?? exchange).body,
     tunnel,
+    droppedForwarding: null,
   };
   removeMeshCaller(headers);
   if (head.isForApplication === true) writeMeshCaller(headers, peer);
   // Intercepting sidecars add no forwarding headers: an application that counts its proxies does not expect them.
   if (head.destination === undefined)
-    writeForwarded(headers, { peer: peer.address, realIp, scheme, host, requestId }, port.trustedPeers);
+    request.droppedForwarding = writeForwarded(
+      headers,
+      { peer: peer.address, realIp, scheme, host, requestId },
+      port.trustedPeers,
+    );
   else if (requestId !== '' && !headers.has('x-request-id')) headers.set('X-Request-Id', requestId);
   edge?.editHeaders?.(headers);
   return request;

@@ -96,6 +96,12 @@ export const loadBalanceSchema = z
       16,
       'Parts of the request to hash for `consistentHash`. Default: `headerHashKey` if set, else the client address.',
     ).optional(),
+    hashVariable: requiredText(
+      'Name of a variable that a Rewriter has set. Unless it is blank, `consistentHash` hashes it instead of `hashKey`.',
+      256,
+    )
+      .optional()
+      .meta({ ...plainName, ...needsValue('policy', ['consistentHash'], 'roundRobin') }),
     slowStart: durationField('Time in which a new or recovered server grows from 10% to its full share.').optional(),
     stickySession: stickySessionSchema.meta({ description: 'Keeps each client on the same server.' }).optional(),
     healthCheck: healthCheckSchema

@@ -33,6 +33,7 @@ import type {
   UpstreamCall,
   UpstreamCallbacks,
 } from '#proxy/upstream/upstream.ts';
+import { withHashKey } from './hash-key.ts';
 import { reachedNoServer } from '#proxy/upstream/call-end.ts';
 import { canResend } from '#proxy/upstream/resilience/retry.ts';
 import type { AttemptSpan } from '#proxy/pipeline/request-trace.ts';
@@ -147,7 +148,8 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
   }
 
   get client(): RelayedClient {
-    return relayedClientOf(this.ctx);
+    const { ctx } = this;
+    return withHashKey(relayedClientOf(ctx), ctx, ctx.upstreamOf(this.pool.upstream).content?.selection);
   }
 
   /** Null if the connection carries requests of many clients, because they would all share one login. */

@@ -4,7 +4,7 @@ import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { escapePath, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
-import { forwardedHost } from '#proxy/router/clients/forwarded.ts';
+import { forwardedHost, sentForwardingHeader } from '#proxy/router/clients/forwarded.ts';
 import { parseGatewayRule } from '#proxy/common/contract/units/names.ts';
 import { forParameter } from './bytes.ts';
 import { clientCertificateVariables } from './client-certificate.ts';
@@ -67,6 +67,7 @@ const byName = new Map(fixed.flatMap(([names, get]) => names.split(' ').map((nam
 
 const families: readonly (readonly [prefix: string, getter: (rest: string) => Getter])[] = [
   ['http_', (rest) => requestHeader(rest.replaceAll('_', '-'))],
+  ['easegress_sent_', sentHeader],
   ['sent_http_', responseHeader],
   ['upstream_http_', responseHeader],
   ['upstream_cookie_', responseCookie],
@@ -85,6 +86,11 @@ export function builtIn(name: string): Getter | null {
 
 function requestHeader(lower: string): Getter {
   return ({ request }) => joined(request.headers, lower);
+}
+
+function sentHeader(name: string): Getter {
+  const lower = name.replaceAll('_', '-');
+  return ({ request }) => sentForwardingHeader(request.headers, request.droppedForwarding ?? null, lower);
 }
 
 function responseHeader(name: string): Getter {

@@ -5,8 +5,8 @@ import type { KeyPart } from '#proxy/common/contract/units/balancing.ts';
 import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
 import { memoized } from '#proxy/common/primitives/collections.ts';
 import { fnv1 } from '#proxy/common/primitives/fnv.ts';
-import { type Balancer, type BalancerTarget, type Choice, weightsOf } from './balancer.ts';
-import type { UpstreamRequest } from '../upstream.ts';
+import { type Balancer, type BalancerTarget, weightsOf } from './balancer.ts';
+import type { RelayedClient, UpstreamRequest } from '../upstream.ts';
 
 export interface NamedTarget extends BalancerTarget {
   /** The same in all threads and proxies. */
@@ -59,7 +59,7 @@ export function createConsistentHash<T extends NamedTarget>(
   return {
     position: 0,
     pick(request, choice) {
-      const key = keyOf(parts, request, choice);
+      const key = keyOf(parts, request, choice?.client);
       return key === '' ? keyless.pick(request, choice) : hash.find(key, choice?.passed);
     },
   };
@@ -74,7 +74,7 @@ export function createModuloHash<T extends BalancerTarget>(
   return {
     position: 0,
     pick(request, choice) {
-      const key = keyOf(parts, request, choice);
+      const key = keyOf(parts, request, choice?.client);
       if (key === '') return keyless.pick(request, choice);
       const passed = choice?.passed;
       const left = passed === undefined ? targets : targets.filter((target) => !passed.has(target));
@@ -83,21 +83,24 @@ export function createModuloHash<T extends BalancerTarget>(
   };
 }
 
+type Hashed = Pick<UpstreamRequest, 'authority' | 'target' | 'headers'>;
+
 /** Empty if all parts are empty. */
-function keyOf(parts: readonly KeyPart[], request: UpstreamRequest, choice?: Choice<unknown>): string {
+export function keyOf(parts: readonly KeyPart[], request: Hashed, client: RelayedClient | undefined): string {
+  if (client?.hashKey !== undefined) return client.hashKey;
   let key = '';
   for (const part of parts) {
-    const value = valueOf(part, request, choice);
+    const value = valueOf(part, request, client);
     key = key === '' ? value : `${key}\n${value}`;
   }
   return key;
 }
 
-function valueOf({ source, name }: KeyPart, request: UpstreamRequest, choice?: Choice<unknown>): string {
+function valueOf({ source, name }: KeyPart, request: Hashed, client: RelayedClient | undefined): string {
   const { headers, target } = request;
   switch (source) {
     case 'clientAddress':
-      return choice?.client?.address ?? '';
+      return client?.address ?? '';
     case 'header':
       return headers.get(name) ?? '';
     case 'cookie':

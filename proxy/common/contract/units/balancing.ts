@@ -14,6 +14,10 @@ export const selectionContent = z.strictObject({
   /** `moduloHash` is Easegress's FNV-1 of the key, modulo the number of servers. */
   policy: z.enum(['weightedRoundRobin', 'leastRequest', 'moduloHash', 'consistentHash']),
   key: z.array(keyPart),
+  /** The host, path and query of `key` are those that the client sent, before any rewrite. */
+  asSent: z.literal(true).optional().meta({ since: 28 }),
+  /** A variable of the request, in lower case, that replaces `key` unless it is blank. */
+  variable: z.string().optional().meta({ since: 28 }),
 });
 
 export const stickyContent = z.strictObject({

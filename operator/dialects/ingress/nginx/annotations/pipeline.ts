@@ -66,6 +66,7 @@ export function pipelineOf(route: Readonly<Route>, place: Place, flow = new Flow
   const removals = isChecked ? [] : addLimitsAndAccess(flow, route, place);
   const prefix = route.forwardedPrefix === undefined || place.isTarget === true ? [] : [route.forwardedPrefix];
   flow.steps('headers', [
+    { do: [...route.hashActions, ...(place.canary?.hashActions ?? [])] },
     ...addressSteps(route),
     { do: [...removals, ...passwordRemoval(route, place), ...prefix, ...route.requestHeaders] },
   ]);

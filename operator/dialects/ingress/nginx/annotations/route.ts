@@ -82,6 +82,8 @@ export interface Route {
   publicPaths: string[];
   /** Passing either the address rules or one of the `authentication` filters is enough. */
   satisfyAny: boolean;
+  /** These compute the key of `upstream-hash-by`. */
+  hashActions: Action[];
   requestHeaders: Action[];
   /** Filters just before the Proxy, for example those that change the body of the response. */
   beforeProxy: FilterFields[];
@@ -136,6 +138,7 @@ export function emptyRoute(): Route {
     authentication: [],
     publicPaths: [],
     satisfyAny: false,
+    hashActions: [],
     requestHeaders: [],
     beforeProxy: [],
     proxy: {},

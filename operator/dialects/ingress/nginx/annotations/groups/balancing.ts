@@ -1,9 +1,10 @@
 // Which Pod gets a request: balancers, hashing and cookie affinity.
 
-import { variablesIn, type PoolFields } from '#proxy/filters/schemas.ts';
+import type { PoolFields } from '#proxy/filters/schemas.ts';
 import { differs, type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
-import type { Route, Balancing } from '../route.ts';
+import type { Route } from '../route.ts';
+import { readHashKey } from '../hash-key.ts';
 
 const cookieKeys = {
   'affinity-mode': works(),
@@ -39,12 +40,7 @@ export const balancing: Feature = {
       return;
     }
     keys.unused(Object.keys(cookieKeys), 'it needs `affinity: cookie`');
-    const hashKey = readHashKey(keys);
-    if (hashKey.length > 0) {
-      keys.unused(['load-balance'], '`upstream-hash-by` takes precedence');
-      route.pool.loadBalance = { policy: 'consistentHash', hashKey };
-      return;
-    }
+    if (readHashKey(keys, route)) return keys.unused(['load-balance'], '`upstream-hash-by` takes precedence');
     const method = keys.choice('load-balance', ['round_robin', 'ewma']);
     if (method === 'round_robin') route.pool.loadBalance = { policy: 'roundRobin' };
     if (method === 'ewma') {
@@ -101,38 +97,4 @@ function readCookie(keys: Keys): Route['affinity'] {
     cookie: keys.matching('session-cookie-name', /^[\w.-]{1,200}$/, 'the name of a cookie') ?? 'INGRESSCOOKIE',
     fields: Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)),
   };
-}
-
-type HashPart = NonNullable<Balancing['hashKey']>[number];
-
-const hashSources: readonly (readonly [variable: RegExp, source: HashPart['source']])[] = [
-  [/^(?:(?:binary_)?remote_addr|proxy_protocol_addr|the_real_ip|(?:proxy_add|http)_x_forwarded_for)$/, 'clientAddress'],
-  [/^(?:host|(?:best_)?http_host|server_name)$/, 'host'],
-  [/^(?:document_)?uri$/, 'path'],
-  [/^request_uri$/, 'uri'],
-  [/^http_(\w{1,256})$/, 'header'],
-  [/^cookie_(\w{1,256})$/, 'cookie'],
-  [/^arg_(\w{1,256})$/, 'query'],
-];
-
-function readHashKey(keys: Keys): HashPart[] {
-  const text = keys.text('upstream-hash-by');
-  if (text === undefined) return [];
-  const parts = variablesIn(text).map((variable): HashPart | null => {
-    const [pattern, source] = hashSources.find(([one]) => one.test(variable)) ?? [];
-    const lower = pattern?.exec(variable)?.[1];
-    if (source === undefined) return null;
-    if (lower === undefined) return { source };
-    // Cookie and parameter names keep their original case.
-    const end = text.toLowerCase().indexOf(variable) + variable.length;
-    return { source, name: source === 'header' ? lower.replaceAll('_', '-') : text.slice(end - lower.length, end) };
-  });
-  // A text without variables sends all requests to one Pod.
-  if (parts.length === 0) return [{ source: 'host' }];
-  if (parts.length <= 8 && parts.every((part) => part !== null)) return parts;
-  keys.invalid(
-    'upstream-hash-by',
-    'up to 8 of `$remote_addr`, `$host`, `$uri`, `$request_uri`, `$http_*`, `$cookie_*` and `$arg_*`',
-  );
-  return [];
 }

@@ -11,8 +11,12 @@ annotations:
   upstream-hash-by:
     meaning: >-
       Sends all requests with the same key to the same Pod, by consistent hashing. When a Pod joins or leaves, only a
-      few keys move. `affinity` takes precedence.
-    format: up to 8 of `$remote_addr`, `$host`, `$uri`, `$request_uri`, `$http_NAME`, `$cookie_NAME` and `$arg_NAME`
+      few keys move. `affinity` takes precedence. As in nginx, `$request_uri` and `$http_NAME` are what the client has
+      sent, while `$uri` is the path after `rewrite-target`. A header from a login, such as one of
+      `auth-response-headers`, works too. Requests whose key is empty go to the Pods in turn.
+    format: >-
+      up to 8 variables, such as `$remote_addr`, `$request_uri`, `$http_NAME`, `$cookie_NAME`, `$arg_NAME`, a group of the
+      path such as `$1`, or a variable that a snippet sets
     example: $http_x_tenant
     default: no hashing
   upstream-hash-by-subset:
