@@ -66,8 +66,9 @@ export interface ConsoleReads {
   '/api/routes': { query: ListQuery & { idle?: IdleRoutes }; response: RouteListing };
   '/api/objects': { query: ListQuery & { kind?: string; health?: Health }; response: ObjectListing };
   '/api/object': { query: ObjectRef; response: ObjectDetail };
-  /** `error`: the gateway or a server failed. `refusal`: the gateway refused, or the client left. */
-  '/api/failures': { query: { kind?: 'error' | 'refusal' }; response: RequestList };
+  /** `error`: the gateway or a server failed. `refusal`: the gateway refused, or the client left. A request
+   * whose ID is a word of `search` is listed even if it is older than the last 100. */
+  '/api/failures': { query: { kind?: 'error' | 'refusal'; search?: string }; response: RequestList };
   /** Poll once a second and merge by `id`. Proxies stop sampling soon after the last poll. An invalid filter gets 400. */
   '/api/sample': { query: { filter?: string }; response: RequestList };
   /** Most urgent first; at most 10 routes and 10 listeners. */
@@ -375,7 +376,11 @@ export interface ExplainResult {
     readonly label: string;
     readonly details: readonly string[];
     readonly ok: boolean;
+    /** The request is refused in this step. */
+    readonly refuses?: boolean;
     readonly object: ObjectRef | null;
+    /** In a folder: the file and line of `object`. */
+    readonly file?: string;
   }[];
   /** Errors and warnings of the objects along that path. */
   readonly findings: readonly (Finding & { readonly object: ObjectRef })[];
@@ -386,7 +391,10 @@ export interface RequestRow {
   readonly id: string;
   readonly time: number;
   readonly proxy: string;
+  /** As in `X-Request-Id` and the access log. Empty if requests have no IDs. */
+  readonly requestId: string;
   readonly method: string;
+  readonly scheme: string;
   readonly host: string;
   /** The path, and the names of query parameters. */
   readonly path: string;

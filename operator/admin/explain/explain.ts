@@ -102,6 +102,8 @@ function answerOf(deps: WhyDeps, answer: ListenerAnswer, request: Request): WhyA
         ...unless.map(({ origin }) => `Note that ${origin} may make another response.`),
       ],
       objects: originsOf(units, [by?.pipeline ?? null, ...unless.map(({ pipeline }) => pipeline)]),
+      location: prediction.location,
+      stoppedIn: isStopped(prediction) ? (by?.pipeline ?? '') : null,
     },
     summary: summaryOf(answer, units),
     steps: stepsOf(answer, units).filter(({ layer }) => !isStopped(prediction) || !serverLayers.has(layer)),

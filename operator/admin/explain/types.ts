@@ -72,6 +72,10 @@ export interface WhyAnswer {
     /** The first sentence gives the response, and is empty if `summary` does. Each further one names a filter that may respond. */
     readonly texts: readonly [decided: string, ...unless: string[]];
     readonly objects: readonly Origin[];
+    /** The target of a redirect. */
+    readonly location: string | undefined;
+    /** The pipeline that responds before the request gets to a pool; empty if the router does. Otherwise null. */
+    readonly stoppedIn: string | null;
   };
   /** Where the request ends, in one sentence. It names no object. */
   readonly summary: string;

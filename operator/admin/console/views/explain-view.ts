@@ -51,8 +51,11 @@ export async function explainRequest(context: ViewContext, body: z.infer<typeof 
     );
   const summaryOf = (answer: WhyAnswer): string => {
     if (!isOwn(answer)) return hiddenAnswer;
-    const [decided, ...unless] = answer.prediction.texts;
-    if (sees(answer.prediction)) return [decided || answer.summary, ...unless].join(' ');
+    const { texts, location } = answer.prediction;
+    const [decided, ...unless] = texts;
+    const main = decided || answer.summary;
+    const target = location === undefined || main.includes(location) ? [] : [`It leads to ${location}.`];
+    if (sees(answer.prediction)) return [main, ...target, ...unless].join(' ');
     return decided === '' && unless.length === 0 ? answer.summary : `${answer.summary} ${hiddenFilter}`;
   };
   const elsewhere = others.map((other) => `${other.url}: ${summaryOf(other)}`);
@@ -73,21 +76,38 @@ export async function explainRequest(context: ViewContext, body: z.infer<typeof 
   const visible = steps.filter((step) => step.layer === 'pipeline' && sees(step)).map(({ unit }) => unit);
   const labelled = (text: string): string => context.catalogue.withLabels(visible, text);
   const isTroubled = best.isServed && steps.some((step) => runs(step) && !step.isOk);
+  // Browsers and curl use plain HTTP for a host that has no scheme.
+  const plain = best.url.startsWith('https:') ? others.find(redirectsPlainHttp) : undefined;
+  const overHttp = plain !== undefined && isOwn(plain) ? ` Over plain HTTP: ${summaryOf(plain)}` : '';
+  const refusing = sees(best.prediction) ? refusingStep(best.prediction, steps) : undefined;
   return {
-    answer: isTroubled ? troubledAnswer : summaryOf(best),
+    answer: (isTroubled ? troubledAnswer : summaryOf(best)) + overHttp,
     status: isOwn(best) ? best.status : null,
     predictedStatus: isOwn(best) && sees(best.prediction) ? best.prediction.status : null,
     rules: [...routes, ...(best.routesOmitted > 0 && isOwn(best) ? [omitted] : []), ...rivals, ...claims],
     steps: steps.flatMap((step) => {
       if (step.layer === 'listener') return stepOf(context, { ...step, details: elsewhere });
-      return isOwn(best)
-        ? stepOf(context, { ...step, text: labelled(step.text), details: step.details.map(labelled) })
-        : [];
+      if (!isOwn(best)) return [];
+      const shown = stepOf(context, { ...step, text: labelled(step.text), details: step.details.map(labelled) });
+      return step === refusing ? shown.map((one) => ({ ...one, refuses: true })) : shown;
     }),
     findings: best.findings
       .filter(({ object }) => rights.object(object))
       .map((one) => ({ ...findingOf(one, control.store.get(keyOf(one.object))), object: one.object })),
   };
+}
+
+function redirectsPlainHttp({ url, prediction: { status } }: WhyAnswer): boolean {
+  return url.startsWith('http:') && status !== null && status >= 300 && status < 400;
+}
+
+/** Undefined if the request is not refused, or if a step already shows the problem that stops it. */
+function refusingStep({ status, stoppedIn }: WhyAnswer['prediction'], steps: readonly WhyStep[]): WhyStep | undefined {
+  if (stoppedIn === null || (status ?? 0) < 400 || steps.at(-1)?.isOk === false) return undefined;
+  return (
+    steps.find(({ layer, unit }) => layer === 'pipeline' && unit === stoppedIn) ??
+    steps.findLast(({ layer }) => layer === 'route')
+  );
 }
 
 function runs({ layer, unit }: WhyStep): boolean {
@@ -107,14 +127,16 @@ function withStates(context: ViewContext, step: WhyStep, { states, proxies, trun
   return { ...step, text: `${step.text} ${state}` };
 }
 
-function stepOf({ catalogue, rights }: ViewContext, step: WhyStep): ExplainResult['steps'] {
+function stepOf({ catalogue, control, rights }: ViewContext, step: WhyStep): ExplainResult['steps'] {
   const { layer, text: label, details, isOk: ok, objects } = step;
   if (!maySee(rights, { origins: objects })) {
     return [{ layer, label: 'This step belongs to an object that you may not get.', details: [], ok, object: null }];
   }
   const endpoints = catalogue.unit(catalogue.unit(step.unit, 'upstream')?.content.endpoints ?? null);
   const seesAddresses = endpoints === undefined || maySee(rights, endpoints);
-  return [{ layer, label, details: seesAddresses ? details : [], ok, object: objects[0] ?? null }];
+  const [object = null] = objects;
+  const file = (object && control.store.get(keyOf(object))?.location) ?? '';
+  return [{ layer, label, details: seesAddresses ? details : [], ok, object, ...(file !== '' && { file }) }];
 }
 
 /** Without a port, every listener is queried. The listener on which the request gets furthest is shown. */

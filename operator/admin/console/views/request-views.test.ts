@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { redacted } from '#proxy/telemetry/samples/redact.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
 import { consoleLimits } from '../limits.ts';
-import { listSample } from './request-views.ts';
+import { listFailures, listSample } from './request-views.ts';
 import type { ViewContext } from './view-context.ts';
 import { allRights } from '../access/viewer.ts';
 
@@ -44,4 +44,24 @@ it('does not let one tenant use up all the filters that a proxy can follow', asy
   await expect(Promise.all([sample('default', 0), sample('other', 100)])).resolves.toHaveLength(2);
   clock.now += 5000;
   await expect(sample('default', 100)).resolves.toBeDefined();
+});
+
+it('finds a failure by its ID although the failures of another proxy have filled the list', async () => {
+  const failure = (requestId: string, ageMs: number) => ({
+    ...redacted(requestTo('shop')),
+    id: requestId,
+    requestId,
+    ageMs,
+    time: 1000 - ageMs,
+  });
+  const newer = Array.from({ length: 100 }, (_, index) => failure(`new-${index}`, index));
+  const answers = [
+    { proxy: 'a', value: { requests: newer } },
+    { proxy: 'b', value: { requests: [failure('old', 500)] } },
+  ];
+  const control = { askFleet: () => Promise.resolve({ answers, missing: [] }), compiler: { units: () => new Map() } };
+  const context = { control, catalogue: { unit() {}, compiled() {} }, rights: allRights } as unknown as ViewContext;
+  const hasOld = async (search: string) =>
+    (await listFailures(context, { search })).rows.some(({ requestId }) => requestId === 'old');
+  expect([await hasOld(''), await hasOld('old')]).toEqual([false, true]);
 });

@@ -16,15 +16,24 @@ import { filterLabel, refusalLabel } from '#operator/admin/traffic/filter-labels
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { pipelineLabel } from '#operator/admin/traffic/labels.ts';
 
-export const failuresQuery = z.object({ kind: z.enum(['error', 'refusal']).optional() });
+export const failuresQuery = z.object({
+  kind: z.enum(['error', 'refusal']).optional(),
+  search: z.string().max(1024).default(''),
+});
 export const sampleQuery = z.object({ filter: z.string().default('') });
 
 export async function listFailures(
   context: ViewContext,
-  { kind }: z.infer<typeof failuresQuery>,
+  { kind, search }: z.infer<typeof failuresQuery>,
 ): Promise<RequestList> {
   requireTraffic(context);
-  return listOf(context, await readFailures(context.control, kind === undefined ? {} : { kind }), 0);
+  const { requests, missing } = await readFailures(context.control, kind === undefined ? {} : { kind });
+  // Several proxies keep more failures than the list holds.
+  const ids = new Set(search.match(/\S+/g));
+  const { wanted = [], other = [] } = Object.groupBy(requests, ({ requestId }) =>
+    ids.has(requestId) ? 'wanted' : 'other',
+  );
+  return listOf(context, { requests: [...wanted, ...other], missing }, 0);
 }
 
 export async function listSample(context: ViewContext, { filter }: z.infer<typeof sampleQuery>): Promise<RequestList> {
@@ -101,7 +110,7 @@ async function listOf(
 }
 
 function rowOf({ rights, catalogue }: ViewContext, request: ShownRequest): RequestRow {
-  const { id, time, method, host, status, durationMs, client, traceId, failure } = request;
+  const { id, time, requestId, method, scheme, host, status, durationMs, client, traceId, failure } = request;
   const pipeline = catalogue.unit(request.pipeline, 'pipeline');
   const seesPipeline = maySee(rights, { origins: request.pipelineObjects });
   const run = seesPipeline ? pipelinesRun(catalogue, request) : [];
@@ -114,7 +123,9 @@ function rowOf({ rights, catalogue }: ViewContext, request: ShownRequest): Reque
     id,
     time,
     proxy: rights.proxies ? request.proxy : '',
+    requestId,
     method,
+    scheme,
     host,
     path: request.target,
     status,

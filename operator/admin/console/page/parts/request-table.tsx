@@ -20,6 +20,7 @@ export function RequestTable({ title, rows }: { readonly title: string; readonly
           <button type="button" class="plain request mono" onClick={() => setOpened(row)}>
             {requestLine(row)}
           </button>
+          {row.requestId !== '' && <div class="muted mono">{row.requestId}</div>}
           {row.rewrittenPath !== undefined && (
             <div class="muted">
               rewritten to <span class="mono">{row.rewrittenPath}</span>
@@ -91,8 +92,20 @@ function lines(texts: readonly string[]) {
       ));
 }
 
+/** Headers such as Content-Length and Origin may have decided the result. */
+function explanationLink({ method, scheme, host, path, client, headers }: RequestRow): string {
+  // `https` is left out, because a load balancer may have passed the request to a port without TLS.
+  const url = `${scheme === 'http' ? 'http://' : ''}${host}${path.split('?')[0]}`;
+  return linkTo('why', {
+    url,
+    method,
+    ip: client,
+    headers: headers.map(([name, value]) => `${name}: ${value}`).join('\n'),
+  });
+}
+
 function RequestDialog({ row, onClose }: { readonly row: RequestRow; readonly onClose: () => void }) {
-  const { method, host, path, failure, object, headers } = row;
+  const { host, failure, object, headers } = row;
   return (
     <Dialog title="Request" onClose={onClose}>
       <p class="mono">
@@ -116,16 +129,14 @@ function RequestDialog({ row, onClose }: { readonly row: RequestRow; readonly on
           ['Rewritten path', row.rewrittenPath ?? ''],
           ['Filters', lines(row.steps.map(stepText))],
           ['Attempts', lines(row.attempts.map(attemptText))],
+          ['Request ID', row.requestId],
           ['Trace ID', row.traceId],
         ]}
       />
       {headers.length > 0 && <pre>{headers.map(([name, value]) => `${name}: ${value}\n`)}</pre>}
       {host !== '' && (
         <p>
-          <a
-            class="button primary"
-            href={linkTo('why', { url: `${host}${path.split('?')[0]}`, method, ip: row.client })}
-          >
+          <a class="button primary" href={explanationLink(row)}>
             Explain this request
           </a>
         </p>

@@ -3,7 +3,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { ConsoleReads } from '#operator/admin/console/api.ts';
 import { Cell } from './cell.ts';
-import { read, type Fault } from './session.ts';
+import { read, type Fault, type Outcome } from './session.ts';
 
 export const paused = new Cell(false);
 
@@ -18,13 +18,22 @@ export function useRead<Path extends keyof ConsoleReads>(
   query: ConsoleReads[Path]['query'],
   intervalMs = 2000,
 ): Reading<ConsoleReads[Path]['response']> {
-  const [reading, setReading] = useState<Reading<ConsoleReads[Path]['response']>>({ value: null, fault: null });
+  return usePolled((signal) => read(path, query, { signal }), JSON.stringify([path, query]), intervalMs);
+}
+
+/** Starts over whenever `key` changes. */
+export function usePolled<Value>(
+  ask: (signal: AbortSignal) => Promise<Outcome<Value>>,
+  key: unknown,
+  intervalMs = 2000,
+): Reading<Value> {
+  const [reading, setReading] = useState<Reading<Value>>({ value: null, fault: null });
   useLayoutEffect(() => {
     const stop = new AbortController();
     const { signal } = stop;
     let timer: ReturnType<typeof setTimeout>;
     const load = async (): Promise<void> => {
-      const outcome = await read(path, query, { signal });
+      const outcome = await ask(signal);
       if (signal.aborted) return;
       if ('value' in outcome) setReading({ value: outcome.value, fault: null });
       else setReading(({ value }) => ({ value: isTemporary(outcome.fault) ? value : null, fault: outcome.fault }));
@@ -39,7 +48,7 @@ export function useRead<Path extends keyof ConsoleReads>(
       stop.abort();
       clearTimeout(timer);
     };
-  }, [path, JSON.stringify(query), intervalMs]);
+  }, [key, intervalMs]);
   return reading;
 }
 

@@ -1,4 +1,4 @@
-// Search and grouping for the list of failures.
+// Search in lists of requests, and grouping for the list of failures.
 
 import type { RequestRow } from '#operator/admin/console/api.ts';
 
@@ -10,12 +10,19 @@ export interface FailureGroup {
   readonly rows: readonly RequestRow[];
 }
 
-export function searchFailures(rows: readonly RequestRow[], query: string): RequestRow[] {
+export function searchRequests(rows: readonly RequestRow[], query: string): RequestRow[] {
   const words = query.toLowerCase().match(/\S+/g) ?? [];
-  return rows.filter(({ status, method, host, path, failure, pipeline, server, object }) => {
-    const text = [status, method, host + path, ...Object.values(failure ?? {}), pipeline, server, object?.name].join(
-      ' ',
-    );
+  return rows.filter(({ requestId, status, method, host, path, failure, pipeline, server, object }) => {
+    const text = [
+      requestId,
+      status,
+      method,
+      host + path,
+      ...Object.values(failure ?? {}),
+      pipeline,
+      server,
+      object?.name,
+    ].join(' ');
     return words.every((word) => text.toLowerCase().includes(word));
   });
 }

@@ -7,7 +7,7 @@ import { Outcome, RequestTable } from '../parts/request-table.tsx';
 import { Table, type Column } from '../parts/table.tsx';
 import { linkTo, linkWith, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
-import { groupFailures, searchFailures, type FailureGroup } from './failure-groups.ts';
+import { groupFailures, searchRequests, type FailureGroup } from './failure-groups.ts';
 
 const kinds = [
   ['', 'All'],
@@ -17,11 +17,15 @@ const kinds = [
 
 export function FailuresView() {
   const chosen = useParam('kind');
-  const failures = useRead('/api/failures', chosen === 'error' || chosen === 'refusal' ? { kind: chosen } : {});
+  const search = useParam('q');
+  const failures = useRead('/api/failures', {
+    search,
+    ...((chosen === 'error' || chosen === 'refusal') && { kind: chosen }),
+  });
   const layer = useParam('layer');
   const all = failures.value?.rows ?? [];
   const byLayer = Map.groupBy(all, ({ failure }: RequestRow) => failure?.layer ?? 'other');
-  const rows = searchFailures(layer === '' ? all : (byLayer.get(layer) ?? []), useParam('q'));
+  const rows = searchRequests(layer === '' ? all : (byLayer.get(layer) ?? []), search);
   const choices = [...byLayer.keys()].toSorted().map((name) => [name, `${name} ${byLayer.get(name)?.length}`] as const);
   return (
     <>
@@ -29,7 +33,7 @@ export function FailuresView() {
         title="Failures"
         about="The last 100 requests that failed or were refused, with the layer that caused it."
       >
-        <Search label="Search paths and causes" />
+        <Search label="Search paths, causes and IDs" />
         {all.length > 0 && <Choices label="Layer" param="layer" choices={[['', 'All layers'], ...choices]} />}
         <Choices label="Kind" param="kind" choices={kinds} />
       </Heading>

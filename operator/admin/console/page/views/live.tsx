@@ -5,9 +5,11 @@ import type { RequestRow } from '#operator/admin/console/api.ts';
 import { filterFields } from '#proxy/common/contract/filter-fields.ts';
 import { plural } from '../format.ts';
 import { CoverageNotice, Empty, Heading, Loaded, Prose } from '../parts/basics.tsx';
+import { Search } from '../parts/controls.tsx';
 import { RequestTable } from '../parts/request-table.tsx';
 import { linkTo, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
+import { searchRequests } from './failure-groups.ts';
 
 const maxRows = 100;
 
@@ -22,15 +24,13 @@ export function LiveView() {
   };
   return (
     <>
-      <Heading
-        title="Live requests"
-        about="A sample of the current traffic, without bodies, cookies or query values."
-      />
+      <Heading title="Live requests" about="A sample of the current traffic, without bodies, cookies or query values.">
+        <Search label="Search past requests and IDs" />
+      </Heading>
       <form class="card padded stack" onSubmit={submit}>
         <div class="row">
           <input
             class="mono grow"
-            data-search
             aria-label="Filter expression"
             placeholder="status >= 500 or duration > 200ms"
             spellcheck={false}
@@ -61,10 +61,9 @@ export function LiveView() {
 function Sample({ filter }: { readonly filter: string }) {
   const sample = useRead('/api/sample', { filter }, 1000);
   const kept = useRef<readonly RequestRow[]>([]);
-  kept.current = useMemo(() => {
-    const byId = new Map([...(sample.value?.rows ?? []), ...kept.current].map((row) => [row.id, row]));
-    return [...byId.values()].toSorted((a, b) => b.time - a.time).slice(0, maxRows);
-  }, [sample.value]);
+  kept.current = useMemo(() => newest([...(sample.value?.rows ?? []), ...kept.current]), [sample.value]);
+  const search = useParam('q').trim();
+  if (search !== '') return <PastRequests sampled={kept.current} search={search} />;
   return (
     <Loaded reading={sample}>
       {({ coverage, dropped }) => (
@@ -74,7 +73,10 @@ function Sample({ filter }: { readonly filter: string }) {
             <RequestTable title="Live requests" rows={kept.current} />
           ) : (
             <Empty title="Waiting for requests">
-              <p>Requests {filter === '' ? '' : 'that match the filter '}appear here from now on.</p>
+              <p>
+                Requests {filter === '' ? '' : 'that match the filter '}appear here from now on. The search also finds
+                earlier failures.
+              </p>
             </Empty>
           )}
           {dropped > 0 && (
@@ -86,4 +88,29 @@ function Sample({ filter }: { readonly filter: string }) {
       )}
     </Loaded>
   );
+}
+
+/** Searches what is kept: the sample that this view has collected, and the failures that proxies remember. */
+function PastRequests({ sampled, search }: { readonly sampled: readonly RequestRow[]; readonly search: string }) {
+  const failures = useRead('/api/failures', { search });
+  return (
+    <Loaded reading={failures}>
+      {({ rows }) => {
+        const found = newest(searchRequests([...sampled, ...rows], search));
+        return found.length > 0 ? (
+          <RequestTable title="Past requests" rows={found} />
+        ) : (
+          <Empty title="No kept request matches">
+            <p>Only recent failures and this view's sample are kept. The access log has the other requests.</p>
+          </Empty>
+        );
+      }}
+    </Loaded>
+  );
+}
+
+/** A sampled request can also be among the failures, where it has another `id`. */
+function newest(rows: readonly RequestRow[]): RequestRow[] {
+  const distinct = new Map(rows.map((row) => [row.requestId === '' ? row.id : `${row.requestId} ${row.time}`, row]));
+  return [...distinct.values()].toSorted((a, b) => b.time - a.time).slice(0, maxRows);
 }

@@ -10,17 +10,25 @@ export function codeOfLink(): string | null {
   return /^#code=([^&]*)/.exec(location.hash)?.[1] ?? null;
 }
 
+/** The view that was asked for while nobody was signed in. The link with the code may be opened in another tab. */
+const wantedKey = 'easegress-wanted-view';
+
 export function SignIn() {
   const session = useRead('/api/session', {}, 5000);
   const [refusal, setRefusal] = useState('');
   const code = codeOfLink();
+  const needsLink = session.value !== null && session.value.signIn !== 'token';
+  useEffect(() => {
+    if (code === null && needsLink) localStorage.setItem(wantedKey, location.hash);
+  }, [code, needsLink, location.hash]);
   useEffect(() => {
     if (code === null) return;
     void post('/api/session', { code }).then((outcome) => {
       if ('value' in outcome) signIn(outcome.value.token, localStorage);
       else setRefusal(outcome.fault.message);
       // A browser that has used the link before still has its token, and continues with that.
-      replaceAddress(linkTo('traffic'));
+      replaceAddress(localStorage.getItem(wantedKey) || linkTo('traffic'));
+      localStorage.removeItem(wantedKey);
     });
   }, [code]);
   return (

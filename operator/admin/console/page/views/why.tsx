@@ -7,8 +7,8 @@ import { Badge, Card, Empty, Heading, Loaded, ObjectLink, Prose, StatusCode } fr
 import { Findings } from '../parts/findings.tsx';
 import { Table, type Column } from '../parts/table.tsx';
 import { address, linkTo, replaceAddress } from '../state/address.ts';
-import { post } from '../state/session.ts';
-import type { Reading } from '../state/use-read.ts';
+import { type Outcome, post } from '../state/session.ts';
+import { usePolled } from '../state/use-read.ts';
 import { headerPairs, withoutCredentials } from './header-lines.ts';
 
 type Fields = Readonly<Record<'url' | 'method' | 'headers' | 'ip', string>>;
@@ -16,7 +16,6 @@ type Fields = Readonly<Record<'url' | 'method' | 'headers' | 'ip', string>>;
 export function WhyView() {
   const [fields, setFields] = useState(fieldsOfAddress);
   const [asked, setAsked] = useState(fields);
-  const reading = useExplanation(asked);
   useEffect(() => {
     const follow = (): void => {
       setFields(fieldsOfAddress());
@@ -66,7 +65,7 @@ export function WhyView() {
           </p>
         </Empty>
       ) : (
-        <Loaded reading={reading}>{(result) => <Explanation result={result} />}</Loaded>
+        <CurrentExplanation asked={asked} />
       )}
     </>
   );
@@ -77,20 +76,17 @@ function fieldsOfAddress(): Fields {
   return { url: field('url'), method: field('method'), headers: field('headers'), ip: field('ip') };
 }
 
-function useExplanation(asked: Fields): Reading<ExplainResult> {
-  const [reading, setReading] = useState<Reading<ExplainResult>>({ value: null, fault: null });
-  useEffect(() => {
-    if (asked.url === '') return;
-    const headers = headerPairs(asked.headers);
-    if (typeof headers === 'string') return setReading({ value: null, fault: { status: 400, message: headers } });
-    const [url, method, ip] = [asked.url.trim(), asked.method.trim().toUpperCase(), asked.ip.trim()];
-    let isCurrent = true;
-    void post('/api/explain', { url, headers, ...(method && { method }), ...(ip && { ip }) }).then((outcome) => {
-      if (isCurrent) setReading({ value: null, fault: null, ...outcome });
-    });
-    return () => void (isCurrent = false);
-  }, [asked]);
-  return reading;
+/** Asks again and again, so that the answer follows edits. */
+function CurrentExplanation({ asked }: { readonly asked: Fields }) {
+  const reading = usePolled(() => explain(asked), asked);
+  return <Loaded reading={reading}>{(result) => <Explanation result={result} />}</Loaded>;
+}
+
+function explain(asked: Fields): Promise<Outcome<ExplainResult>> {
+  const headers = headerPairs(asked.headers);
+  if (typeof headers === 'string') return Promise.resolve({ fault: { status: 400, message: headers } });
+  const [url, method, ip] = [asked.url.trim(), asked.method.trim().toUpperCase(), asked.ip.trim()];
+  return post('/api/explain', { url, headers, ...(method && { method }), ...(ip && { ip }) });
 }
 
 type Rule = ExplainResult['rules'][number];
@@ -120,9 +116,9 @@ function Explanation({ result }: { readonly result: ExplainResult }) {
         {steps.length > 0 && (
           <Card title="Path through the gateway">
             <ol class="way">
-              {steps.map(({ layer, label, details, ok, object }, index) => (
-                <li class={ok ? 'ok' : 'error'}>
-                  <p class="layer">{ok ? layer : `${layer}: problem`}</p>
+              {steps.map(({ layer, label, details, ok, refuses = false, object, file = '' }, index) => (
+                <li class={ok && !refuses ? 'ok' : 'error'}>
+                  <p class="layer">{refuses ? `${layer}: refuses` : ok ? layer : `${layer}: problem`}</p>
                   <p>
                     <Prose text={label} />
                   </p>
@@ -132,7 +128,9 @@ function Explanation({ result }: { readonly result: ExplainResult }) {
                     </p>
                   ))}
                   {object !== null && JSON.stringify(object) !== JSON.stringify(steps[index - 1]?.object) && (
-                    <ObjectLink object={object} />
+                    <p>
+                      <ObjectLink object={object} /> <span class="muted mono">{file}</span>
+                    </p>
                   )}
                 </li>
               ))}
