@@ -4,6 +4,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitepress';
+import { entries } from './entries.js';
 import { copyPages, pageOf, pagesFolder, repository } from './pages.js';
 import { search } from './search.js';
 
@@ -23,7 +24,7 @@ export default defineConfig({
     html: false,
     attrs: false,
     anchor: { slugify: githubAnchor },
-    config: (markdown) => markdown.use(literalBraces).use(diagrams).use(labelledCells),
+    config: (markdown) => markdown.use(literalBraces).use(diagrams).use(edits).use(entries),
   },
   themeConfig: {
     nav: [
@@ -46,9 +47,18 @@ function sidebar() {
     const items = [...cells.join('').matchAll(/\[([^\]]+)\]\(([^)]+)\)/g)].map(([, text, target]) => ({
       text: text.replaceAll('`', ''),
       link: `/${pageOf(path.join('docs', target.endsWith('.md') ? target : `${target}/`))}`,
+      ...(target === 'reference/filters.md' && { items: filterPages(), collapsed: true }),
     }));
     return { text: title.trim(), items, collapsed: !/^ (Start|Tasks)/.test(title) };
   });
+}
+
+function filterPages() {
+  const list = readFileSync(path.join(repository, 'docs/reference/filters.md'), 'utf8');
+  const links = Array.from(list.matchAll(/^- \[(\w+)\]\((filters\/[\w-]+)\.md\)/gm));
+  return links
+    .map(([, text, target]) => ({ text, link: `/docs/reference/${target}` }))
+    .toSorted((a, b) => a.text.localeCompare(b.text));
 }
 
 function githubAnchor(heading) {
@@ -74,17 +84,19 @@ function diagrams({ renderer: { rules } }) {
       : renderCode(tokens, index, ...rest);
 }
 
-/** Gives each cell the heading of its column, which style.css shows on a phone. */
-function labelledCells({ core }) {
-  core.ruler.push('labelled-cells', ({ tokens }) => {
-    let [headings, column] = [[], 0];
-    for (const [index, token] of tokens.entries()) {
-      if (token.type === 'table_open') headings = [];
-      if (token.type === 'tr_open') column = 0;
-      if (token.type === 'th_open') headings.push(tokens[index + 1].children.map(({ content }) => content).join(''));
-      if (token.type === 'td_open') token.attrSet('data-label', headings[column++]);
-    }
-  });
+/** For an edit of the file that the first line names. The signs become styles, so that they are not copied. */
+function edits({ renderer: { rules } }) {
+  const renderCode = rules.fence;
+  const classes = { '+': ' diff add', '-': ' diff remove', ' ': '' };
+  rules.fence = (tokens, index, ...rest) => {
+    const isEdit = tokens[index].info.startsWith('diff') && tokens[index].content.startsWith(' # ');
+    const html = renderCode(tokens, index, ...rest);
+    if (!isEdit) return html;
+    return html.replaceAll(
+      /<span class="line">(<span[^>]*>)([-+ ])/g,
+      (_line, start, sign) => `<span class="line${classes[sign]}">${start}`,
+    );
+  };
 }
 
 function copyEditedPages({ watcher }) {

@@ -89,12 +89,13 @@ function markdownOf(source, files) {
   }
   const text = readFileSync(path.join(repository, source), 'utf8');
   if (source === 'README.md') return homePage(text);
+  if (source.startsWith('docs/reference/filters/')) return `[All filters](../filters.md)\n\n${text}`;
   if (source.endsWith('.md')) return unsearched.has(source) ? `---\nsearch: false\n---\n\n${text}` : text;
   const fence = '`'.repeat(6);
   return `${heading}${fence}${languages[path.extname(source)] ?? 'text'}\n${text.trimEnd()}\n${fence}\n`;
 }
 
-/** Puts a pipeline and the console below the README's title and first paragraph. style.css sets them side by side. */
+/** Puts the first command, a pipeline and the console below the README's title and first paragraph. style.css sets them side by side. */
 function homePage(readme) {
   const firstScreen = readFileSync(path.join(repository, 'site/first-screen.md'), 'utf8').replaceAll('](../', '](');
   const paragraphs = readme.split('\n\n').toSpliced(2, 0, firstScreen);

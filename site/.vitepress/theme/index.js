@@ -1,6 +1,7 @@
-// VitePress's default theme, with a component that draws the `mermaid` blocks of the manual.
+// VitePress's default theme, with a component that draws the `mermaid` blocks of the manual, and a mark on the entry
+// that the URL names.
 
-import { useData } from 'vitepress';
+import { onContentUpdated, useData } from 'vitepress';
 import DefaultTheme from 'vitepress/theme';
 import { computed, defineComponent, h, onMounted, ref, watch } from 'vue';
 import './style.css';
@@ -37,7 +38,18 @@ const MermaidDiagram = defineComponent(
   { props: ['source'] },
 );
 
+/** VitePress follows links with the History API, which leaves the selector `:target` as it was. */
+function markTarget() {
+  for (const marked of document.querySelectorAll('.is-target')) marked.classList.remove('is-target');
+  const target = document.getElementById(location.hash.slice(1));
+  (target?.closest('tr') ?? target)?.classList.add('is-target');
+}
+
 export default {
   extends: DefaultTheme,
+  setup() {
+    onContentUpdated(markTarget);
+    onMounted(() => addEventListener('hashchange', markTarget));
+  },
   enhanceApp: ({ app }) => void app.component('MermaidDiagram', MermaidDiagram),
 };
