@@ -24,7 +24,8 @@ export default defineConfig({
     html: false,
     attrs: false,
     anchor: { slugify: githubAnchor },
-    config: (markdown) => markdown.use(literalBraces).use(diagrams).use(edits).use(entries),
+    codeTransformers: [{ postprocess: withoutSigns }],
+    config: (markdown) => markdown.use(literalBraces).use(diagrams).use(entries),
   },
   themeConfig: {
     nav: [
@@ -85,18 +86,15 @@ function diagrams({ renderer: { rules } }) {
 }
 
 /** For an edit of the file that the first line names. The signs become styles, so that they are not copied. */
-function edits({ renderer: { rules } }) {
-  const renderCode = rules.fence;
+function withoutSigns(html, { lang }) {
+  if (lang !== 'diff' || !/<code><span class="line"><span[^>]*> # /.test(html)) return html;
   const classes = { '+': ' diff add', '-': ' diff remove', ' ': '' };
-  rules.fence = (tokens, index, ...rest) => {
-    const isEdit = tokens[index].info.startsWith('diff') && tokens[index].content.startsWith(' # ');
-    const html = renderCode(tokens, index, ...rest);
-    if (!isEdit) return html;
-    return html.replaceAll(
+  return html
+    .replace('<pre class="', '<pre class="has-diff ')
+    .replaceAll(
       /<span class="line">(<span[^>]*>)([-+ ])/g,
       (_line, start, sign) => `<span class="line${classes[sign]}">${start}`,
     );
-  };
 }
 
 function copyEditedPages({ watcher }) {

@@ -2,6 +2,8 @@
 // search.js indexes these entries, and the theme marks the one that the URL names.
 
 const nameColumn = /^(Field|Flag|Code|Annotation|Option)\b/;
+/** After a separator, before the labels of a metric, and within a very long name in camel case. */
+const breaks = /(?<=[\w\]][./_,=|]|\w:)(?=\w)|(?<=\w)(?=\{)|(?<=[A-Za-z]{11}[a-z])(?=[A-Z][A-Za-z]{9})/g;
 
 export function entries({ core, renderer: { rules } }) {
   core.ruler.push('entries', ({ tokens }) => {
@@ -29,11 +31,11 @@ export function entries({ core, renderer: { rules } }) {
     const { isInCell, id } = tokens[index].meta ?? {};
     const html = renderCode(tokens, index, ...rest);
     if (!isInCell) return html;
-    const code = html.replace(/(?<=>)[^<]{16,}/, (text) => text.replaceAll(/(?<=[\w\]][./_,=|]|\w:)(?=\w)/g, '<wbr>'));
+    const code = html.replace(/(?<=>)[^<]{16,}/, (text) => text.replaceAll(breaks, '<wbr>'));
     return id === undefined ? code : `<a class="entry" id="${id}" href="#${id}">${code}</a>`;
   };
   // VitePress's own rule drops the attributes of a table. A table that scrolls must be reachable by keyboard.
-  rules.table_open = (tokens, index, _options, _env, self) => `<table tabindex="0"${self.renderAttrs(tokens[index])}>`;
+  rules.table_open = (tokens, index) => `<table tabindex="0" class="${tokens[index].attrGet('class') ?? ''}">`;
 }
 
 /** `-f, --files PATH` is the flag `--files`. */

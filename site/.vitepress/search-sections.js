@@ -25,7 +25,9 @@ export function* searchSections(file, html) {
         const name = nameIn(textOf(code));
         // Guides have tables of fields too, but a name leads to its reference.
         const isDefinition = isReference || file.includes('/docs/operations/');
-        const exact = isDefinition ? exactTerms([name, name.replace(/^--|^.*[./]/, '')], `${file}#${id}`) : '';
+        const exact = isDefinition
+          ? exactTerms([name, name.replace(/^--|^.*\/|^.*\.(?=\w+[A-Z])/, '')], `${file}#${id}`)
+          : '';
         yield { anchor: id, titles: [...titles, name], text: `${textOf(row)} ${exact}` };
       }
     }
@@ -40,7 +42,7 @@ function namesOfSection(file, { level, heading, title, content }) {
   if (!file.endsWith('/nginx-annotations.md') || !heading.startsWith('<code')) return [];
   // Only the example of an annotation has its prefix.
   const [prefix = ''] = new RegExp(`[\\w.]+/(?=${title}:)`).exec(textOf(content)) ?? [];
-  return [title, prefix + title];
+  return [title.replace(/.*\//, ''), prefix + title];
 }
 
 function exactTerms(names, place) {
@@ -49,8 +51,8 @@ function exactTerms(names, place) {
     if (!holders.has(name)) holders.set(name, place);
     return holders.get(name) === place;
   });
-  // search.js makes the same term of a query.
-  const termOf = (name) => `0${name.replaceAll('[]', '').replaceAll(/[^a-z\d]/gi, '0')}0`;
+  // search.js makes the same term of a query. Terms ignore case, but `ConnectTimeout` is not `connectTimeout`.
+  const termOf = (name) => `0${name.replaceAll('[]', '').replaceAll(/^(?=[A-Z])|[^A-Za-z\d]/g, '0')}0`;
   return [...new Set(own.map(termOf))].join(' ');
 }
 

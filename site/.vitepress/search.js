@@ -22,9 +22,12 @@ export const search = {
       searchOptions: {
         // A query without spaces may be the exact name of an entry, which search-sections.js has indexed as `0name0`.
         tokenize: (query) => {
-          const words = query.replaceAll(/HTTP\/(?=[23])/gi, 'http').replaceAll(/['’]s\b/g, '').split(/[^\p{L}\p{N}]+/u);
+          const words = query
+            .replaceAll(/HTTP\/(?=[23])/gi, 'http')
+            .replaceAll(/['’]s\b/g, '')
+            .split(/[^\p{L}\p{N}]+/u);
           const name = query.trim().replaceAll(/^spec\.|\[\d*\]|[=:].*/g, '');
-          return /\s/.test(name) ? words : [...words, `0${name.replaceAll(/[^a-z\d]/gi, '0')}0`];
+          return /^$|\s/.test(name) ? words : [...words, `0${name.replaceAll(/^(?=[A-Z])|[^A-Za-z\d]/g, '0')}0`];
         },
         boostTerm: (term) => (/^0.+0$/.test(term) ? 1000 : 1),
         // 413 must not find 403, and "ip" must not find every word that begins with these letters.
@@ -34,6 +37,7 @@ export const search = {
         // Tasks come first, because they have whole examples. Pages for contributors come last.
         boostDocument: (id) => {
           if (/\/tasks\/(?!setup)/.test(id)) return id.includes('#if-') ? 1.5 : 2.5;
+          if (id.includes('/charts/')) return 2.5;
           if (id.includes('/guides/') || id.endsWith('#write-a-filter')) return 1.5;
           return /\/(internals|test|operator|proxy)\/|CHANGELOG/.test(id) ? 0.5 : 1;
         },

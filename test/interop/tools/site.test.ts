@@ -17,10 +17,16 @@ afterAll(() => run.disposeAsync());
 const cwd = path.join(import.meta.dirname, '../../../site');
 const root = run.use(mkdtempDisposableSync(path.join(tmpdir(), 'easegress-site-'))).path;
 await promisify(execFile)('npm', ['ci', '--no-audit'], { cwd });
-await promisify(execFile)('npm', ['run', 'build', '--', '--outDir', root], { cwd, env: { ...process.env, NODE_ENV: 'production' } });
+await promisify(execFile)('npm', ['run', 'build', '--', '--outDir', root], {
+  cwd,
+  env: { ...process.env, NODE_ENV: 'production' },
+});
 
 const port = await reservePort();
-const site = manifest(server('site', port, [route('/', 'site')]), pipeline('site', [{ name: 'files', kind: 'FileServer', root }]));
+const site = manifest(
+  server('site', port, [route('/', 'site')]),
+  pipeline('site', [{ name: 'files', kind: 'FileServer', root }]),
+);
 run.use(await startWorld({ manifests: { 'site.yaml': site } }));
 const browser = run.use(await launchChromium());
 const baseURL = `http://127.0.0.1:${port}`;
@@ -81,7 +87,9 @@ async function search(query: string): Promise<string[]> {
   await page.locator('.VPLocalSearchBox a.result').first().waitFor({ state: 'detached' });
   await page.locator('#localsearch-input').fill(query);
   await page.locator('.VPLocalSearchBox a.result').first().waitFor();
-  return page.evaluate(`[...document.querySelectorAll('.VPLocalSearchBox a.result')].map((link) => link.getAttribute('href'))`);
+  return page.evaluate(
+    `[...document.querySelectorAll('.VPLocalSearchBox a.result')].map((link) => link.getAttribute('href'))`,
+  );
 }
 
 describe('the search', () => {
@@ -128,9 +136,13 @@ describe('the search', () => {
   it('leads to an entry, and marks it', async () => {
     await search('NoEndpoint');
     await page.keyboard.press('Enter');
-    await expect.poll(() => page.locator('.is-target').allTextContents()).toEqual([expect.stringContaining('NoEndpoint')]);
+    await expect
+      .poll(() => page.locator('.is-target').allTextContents())
+      .toEqual([expect.stringContaining('NoEndpoint')]);
     await page.locator('#a-request-fails-overloaded').click();
-    await expect.poll(() => page.locator('.is-target').allTextContents()).toEqual([expect.stringContaining('Overloaded')]);
+    await expect
+      .poll(() => page.locator('.is-target').allTextContents())
+      .toEqual([expect.stringContaining('Overloaded')]);
   });
 });
 
