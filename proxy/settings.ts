@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { availableParallelism } from 'node:os';
 import { z } from 'zod';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
-import { oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { inGroup, oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
 import { memoryLimit } from '#proxy/common/process/container-memory.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { listField, networksField } from '#proxy/common/process/list-flags.ts';
@@ -47,157 +47,181 @@ const maxThreads = 256;
 
 export const proxySettingsSchema = z.strictObject({
   name: z.string().min(1).max(253).prefault('proxy').describe('name of the proxy in logs'),
-  nodeName: z.string().max(253).default('').describe('node of the proxy, for Services with `trafficDistribution`'),
-  zone: z.string().max(253).default('').describe('zone of the proxy, for Services with `trafficDistribution`'),
+  ...inGroup('push', {
+    nodeName: z.string().max(253).default('').describe('node of the proxy, for Services with `trafficDistribution`'),
+    zone: z.string().max(253).default('').describe('zone of the proxy, for Services with `trafficDistribution`'),
+  }),
   stateDir: z
     .string()
     .default('')
     .describe('folder for data that survives a restart, such as the last good configuration; default: not saved'),
-  threads: numberField(0, maxThreads)
-    .prefault(String(Math.max(1, Math.min(maxThreads, availableParallelism() - 1))))
-    .describe('number of data threads; 0: the main thread serves requests'),
-  admin: addressField.prefault(':9090').describe('address of /healthz, /readyz and /metrics'),
-  debugPort: numberField(0, 65535).nullable().default(null).describe('port of /debug on loopback; default: off'),
+  ...inGroup('resources', {
+    threads: numberField(0, maxThreads)
+      .prefault(String(Math.max(1, Math.min(maxThreads, availableParallelism() - 1))))
+      .describe('number of data threads; 0: the main thread serves requests'),
+  }),
+  ...inGroup('admin', {
+    admin: addressField.prefault(':9090').describe('address of /healthz, /readyz and /metrics'),
+    debugPort: numberField(0, 65535).nullable().default(null).describe('port of /debug on loopback; default: off'),
+  }),
   ...accessLogFlags,
-  logLevel: oneOf('error', 'warn', 'info', 'debug')
-    .prefault('info')
-    .describe('minimum level to log: error, warn, info or debug'),
-  logFormat: oneOf('json', 'text').prefault('json').describe('format of the process log: json or text'),
+  ...inGroup('log', {
+    logLevel: oneOf('error', 'warn', 'info', 'debug')
+      .prefault('info')
+      .describe('minimum level to log: error, warn, info or debug'),
+    logFormat: oneOf('json', 'text').prefault('json').describe('format of the process log: json or text'),
+  }),
   address: z
     .string()
     .refine((address) => address === '' || isIP(address) !== 0, 'an IP address such as 127.0.0.1')
     .default('')
     .describe('address of the ports for Ingresses, and of all other ports that name none; default: all addresses'),
   portOffset: numberField(0, 65535).prefault('0').describe('number added to the port of every listener'),
-  operator: listField().default([]).describe('addresses of the operator as host:port, comma-separated'),
-  tokenFile: z.string().default('').describe('file with the token that authenticates the proxy to the operator'),
-  caFile: z.string().default('').describe('file with the certificate authorities to verify the operator with'),
-  ca: z.string().default('').describe('the certificate authorities themselves, as PEM, instead of --ca-file'),
-  units: z.string().default('').describe('file with units to serve instead of an operator'),
-  trustedPeers: networksField()
-    .default([])
-    .describe('CIDRs of peers whose forwarding headers are trusted, comma-separated'),
-  realIpFrom: networksField()
-    .default([])
-    .describe("CIDRs of peers that may only state the client's address, in X-Forwarded-For, comma-separated"),
-  trustedHops: numberField(0, 16)
-    .prefault('0')
-    .describe(
-      "the client's position in X-Forwarded-For, from the right; 0: the nearest address outside --real-ip-from",
-    ),
-  trustForwardedProto: switchField
-    .prefault('false')
-    .describe("also believe the client's protocol, in X-Forwarded-Proto, from the peers in --real-ip-from"),
-  requestIds: switchField
-    .prefault('true')
-    .describe('set X-Request-Id on requests and log it; false: forward the header unchanged'),
-  proxyProtocolFrom: networksField()
-    .default([])
-    .describe('CIDRs of peers whose connections start with a PROXY header, comma-separated'),
-  optionalProxyProtocolFrom: networksField()
-    .default([])
-    .describe('CIDRs of peers that may send a PROXY header, except on the ports of TCP routes, comma-separated'),
-  maxConnectionsPerAddress: numberField(0, 1_000_000)
-    .prefault('0')
-    .describe('maximum number of connections per client address; 0: unlimited'),
-  memoryBudget: numberField(0, 65_536)
-    .prefault('0')
-    .transform((mebibytes) => mebibytes * 1024 * 1024)
-    .describe(
-      'memory for slow clients and buffered bodies, in MiB per data thread; above it requests are refused; 0: 256, or less under a memory limit',
-    ),
-  memoryShare: numberField(1, 100)
-    .prefault('25')
-    .describe('percentage of --memory-budget that one client address may use while memory is short'),
-  earlyRefusal: switchField
-    .prefault('true')
-    .describe('a data thread that stays behind refuses new requests and TLS handshakes; false: they wait'),
-  cacheSize: numberField(0, 16_384)
-    .prefault('0')
-    .transform((mebibytes) => mebibytes * 1024 * 1024)
-    .describe('memory for cached responses of all pipelines, in MiB; 0: 256, or less under a memory limit'),
-  bodyBufferDir: z
-    .string()
-    .default('')
-    .describe("folder for large request bodies of pools with bufferRequests; default: the system's temporary folder"),
-  bodyBufferSize: numberField(0, 16_777_216)
-    .prefault('0')
-    .transform((mebibytes) => mebibytes * 1024 * 1024)
-    .describe('space in --body-buffer-dir, in MiB; 0: 8192, or half of the free space if that is less'),
-  wafThreads: numberField(1, 64).prefault('1').describe('maximum number of firewall threads'),
-  wafTimeout: durationField()
-    .prefault('5s')
-    .refine((ms) => ms > 0 && ms <= 3_600_000, { error: 'a duration from 1ms to 1h' })
-    .describe("deadline for the firewall's verdict"),
-  upstreamIdle: durationField().prefault('5m').describe('idle timeout while streaming a response; 0s disables it'),
-  withdrawnIdle: durationField()
-    .prefault('30s')
-    .describe('idle timeout while waiting for the response of a Pod that was removed from its Service; 0s disables it'),
-  tunnelIdle: durationField().prefault('1h').describe('idle timeout of tunnels such as WebSockets; 0s disables it'),
-  restrictUpstreams: switchField.prefault('false').describe('refuse loopback and link-local upstream addresses'),
-  allowUpstreams: networksField()
-    .default([])
-    .describe('CIDRs that are allowed despite --restrict-upstreams, comma-separated'),
-  refuseUpstreams: networksField()
-    .default([])
-    .describe(
-      'additional CIDRs to refuse with --restrict-upstreams, comma-separated; in a Pod also the address of the API server',
-    ),
-  clusterNetworks: networksField()
-    .default([])
-    .describe(
-      'CIDRs of Pods and Services that are public addresses, comma-separated; the operator with --tenancy strict keeps server URLs out of them, as out of private ones',
-    ),
+  ...inGroup('push', {
+    operator: listField().default([]).describe('addresses of the operator as host:port, comma-separated'),
+    tokenFile: z.string().default('').describe('file with the token that authenticates the proxy to the operator'),
+    caFile: z.string().default('').describe('file with the certificate authorities to verify the operator with'),
+    ca: z.string().default('').describe('the certificate authorities themselves, as PEM, instead of --ca-file'),
+    units: z.string().default('').describe('file with units to serve instead of an operator'),
+  }),
+  ...inGroup('clients', {
+    trustedPeers: networksField()
+      .default([])
+      .describe('CIDRs of peers whose forwarding headers are trusted, comma-separated'),
+    realIpFrom: networksField()
+      .default([])
+      .describe("CIDRs of peers that may only state the client's address, in X-Forwarded-For, comma-separated"),
+    trustedHops: numberField(0, 16)
+      .prefault('0')
+      .describe(
+        "the client's position in X-Forwarded-For, from the right; 0: the nearest address outside --real-ip-from",
+      ),
+    trustForwardedProto: switchField
+      .prefault('false')
+      .describe("also believe the client's protocol, in X-Forwarded-Proto, from the peers in --real-ip-from"),
+    requestIds: switchField
+      .prefault('true')
+      .describe('set X-Request-Id on requests and log it; false: forward the header unchanged'),
+    proxyProtocolFrom: networksField()
+      .default([])
+      .describe('CIDRs of peers whose connections start with a PROXY header, comma-separated'),
+    optionalProxyProtocolFrom: networksField()
+      .default([])
+      .describe('CIDRs of peers that may send a PROXY header, except on the ports of TCP routes, comma-separated'),
+    maxConnectionsPerAddress: numberField(0, 1_000_000)
+      .prefault('0')
+      .describe('maximum number of connections per client address; 0: unlimited'),
+  }),
+  ...inGroup('resources', {
+    memoryBudget: numberField(0, 65_536)
+      .prefault('0')
+      .transform((mebibytes) => mebibytes * 1024 * 1024)
+      .describe(
+        'memory for slow clients and buffered bodies, in MiB per data thread; above it requests are refused; 0: 256, or less under a memory limit',
+      ),
+    memoryShare: numberField(1, 100)
+      .prefault('25')
+      .describe('percentage of --memory-budget that one client address may use while memory is short'),
+    earlyRefusal: switchField
+      .prefault('true')
+      .describe('a data thread that stays behind refuses new requests and TLS handshakes; false: they wait'),
+    cacheSize: numberField(0, 16_384)
+      .prefault('0')
+      .transform((mebibytes) => mebibytes * 1024 * 1024)
+      .describe('memory for cached responses of all pipelines, in MiB; 0: 256, or less under a memory limit'),
+    bodyBufferDir: z
+      .string()
+      .default('')
+      .describe("folder for large request bodies of pools with bufferRequests; default: the system's temporary folder"),
+    bodyBufferSize: numberField(0, 16_777_216)
+      .prefault('0')
+      .transform((mebibytes) => mebibytes * 1024 * 1024)
+      .describe('space in --body-buffer-dir, in MiB; 0: 8192, or half of the free space if that is less'),
+    wafThreads: numberField(1, 64).prefault('1').describe('maximum number of firewall threads'),
+    wafTimeout: durationField()
+      .prefault('5s')
+      .refine((ms) => ms > 0 && ms <= 3_600_000, { error: 'a duration from 1ms to 1h' })
+      .describe("deadline for the firewall's verdict"),
+    upstreamIdle: durationField().prefault('5m').describe('idle timeout while streaming a response; 0s disables it'),
+    withdrawnIdle: durationField()
+      .prefault('30s')
+      .describe(
+        'idle timeout while waiting for the response of a Pod that was removed from its Service; 0s disables it',
+      ),
+    tunnelIdle: durationField().prefault('1h').describe('idle timeout of tunnels such as WebSockets; 0s disables it'),
+  }),
+  ...inGroup('reach', {
+    restrictUpstreams: switchField.prefault('false').describe('refuse loopback and link-local upstream addresses'),
+    allowUpstreams: networksField()
+      .default([])
+      .describe('CIDRs that are allowed despite --restrict-upstreams, comma-separated'),
+    refuseUpstreams: networksField()
+      .default([])
+      .describe(
+        'additional CIDRs to refuse with --restrict-upstreams, comma-separated; in a Pod also the address of the API server',
+      ),
+    clusterNetworks: networksField()
+      .default([])
+      .describe(
+        'CIDRs of Pods and Services that are public addresses, comma-separated; the operator with --tenancy strict keeps server URLs out of them, as out of private ones',
+      ),
+  }),
   ...httpProxyFlags,
-  fileRoots: listField()
-    .nullable()
-    .default(null)
-    .describe(
-      'folders whose files FileServer may serve, comma-separated; default: all, but none in Kubernetes or with --restrict-upstreams',
-    ),
+  ...inGroup('reach', {
+    fileRoots: listField()
+      .nullable()
+      .default(null)
+      .describe(
+        'folders whose files FileServer may serve, comma-separated; default: all, but none in Kubernetes or with --restrict-upstreams',
+      ),
+  }),
   warmUp: switchField
     .prefault('true')
     .describe(
       'before becoming ready, send requests over loopback for up to a second, so that the first clients are served quickly',
     ),
-  grace: durationField().prefault('5s').describe('time after SIGTERM in which connections are still accepted'),
-  deadline: durationField()
-    .prefault('30s')
-    .describe('time after --grace for requests to finish; also for tunnels whose route was removed'),
-  readyUntil: oneOf('close', 'sigterm')
-    .prefault('close')
-    .describe('when /readyz starts to fail: close (after --grace), or sigterm for load balancers that poll it'),
+  ...inGroup('shutdown', {
+    grace: durationField().prefault('5s').describe('time after SIGTERM in which connections are still accepted'),
+    deadline: durationField()
+      .prefault('30s')
+      .describe('time after --grace for requests to finish; also for tunnels whose route was removed'),
+    readyUntil: oneOf('close', 'sigterm')
+      .prefault('close')
+      .describe('when /readyz starts to fail: close (after --grace), or sigterm for load balancers that poll it'),
+  }),
   ...tracingFlags.shape,
-  maxSeries: numberField(0, 1_000_000)
-    .prefault('20000')
-    .describe('maximum number of names, such as routes, with their own metrics; others are counted together'),
-  compactMetrics: switchField
-    .prefault('false')
-    .describe('show only the request metrics that the dashboards and alerts need, with fewer buckets'),
-  durationBuckets: listField()
-    .transform((bounds) => completeBuckets(bounds.map(Number)))
-    .refine(
-      (bounds) => bounds.length <= maxBuckets && bounds.every((bound) => bound > 0 && bound < Infinity),
-      `up to ${maxBuckets - 1} positive numbers of seconds besides ${slowSeconds}, separated by commas`,
-    )
-    .prefault(defaultBuckets.join())
-    .describe(
-      `upper bounds of the histograms of durations, in seconds; ${slowSeconds} is always added, for the alerts`,
-    ),
-  endpointStats: switchField
-    .prefault('true')
-    .describe('keep statistics for the endpoints of routes, such as GET /api/orders/*, for top and the console'),
-  easegressMetrics: switchField
-    .prefault('false')
-    .describe('add the metrics of Easegress, such as httpserver_total_requests, to /metrics'),
-  nginxMetrics: switchField
-    .prefault('false')
-    .describe('add the metrics of ingress-nginx, such as nginx_ingress_controller_requests, to /metrics'),
-  nginxMetricsNamespace: z
-    .string()
-    .max(253)
-    .default('')
-    .describe('namespace of the proxy, for the label controller_namespace of --nginx-metrics'),
+  ...inGroup('log', {
+    maxSeries: numberField(0, 1_000_000)
+      .prefault('20000')
+      .describe('maximum number of names, such as routes, with their own metrics; others are counted together'),
+    compactMetrics: switchField
+      .prefault('false')
+      .describe('show only the request metrics that the dashboards and alerts need, with fewer buckets'),
+    durationBuckets: listField()
+      .transform((bounds) => completeBuckets(bounds.map(Number)))
+      .refine(
+        (bounds) => bounds.length <= maxBuckets && bounds.every((bound) => bound > 0 && bound < Infinity),
+        `up to ${maxBuckets - 1} positive numbers of seconds besides ${slowSeconds}, separated by commas`,
+      )
+      .prefault(defaultBuckets.join())
+      .describe(
+        `upper bounds of the histograms of durations, in seconds; ${slowSeconds} is always added, for the alerts`,
+      ),
+    endpointStats: switchField
+      .prefault('true')
+      .describe('keep statistics for the endpoints of routes, such as GET /api/orders/*, for top and the console'),
+    easegressMetrics: switchField
+      .prefault('false')
+      .describe('add the metrics of Easegress, such as httpserver_total_requests, to /metrics'),
+    nginxMetrics: switchField
+      .prefault('false')
+      .describe('add the metrics of ingress-nginx, such as nginx_ingress_controller_requests, to /metrics'),
+    nginxMetricsNamespace: z
+      .string()
+      .max(253)
+      .default('')
+      .describe('namespace of the proxy, for the label controller_namespace of --nginx-metrics'),
+  }),
 });
 
 export type ProxySettings = z.infer<typeof proxySettingsSchema> & {

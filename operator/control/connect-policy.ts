@@ -8,7 +8,7 @@ import {
   connectPolicyOf,
 } from '#proxy/common/primitives/net/connect-policy.ts';
 import { cidrField } from '#proxy/common/primitives/schema/fields.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import { httpProxyFlags } from '#proxy/common/process/egress/flags.ts';
 
 const networks = z
@@ -18,11 +18,13 @@ const networks = z
   .prefault('');
 
 export const connectFields = {
-  restrictUpstreams: offFlag.describe(
-    'refuse registries, their instances and ACME servers at loopback and link-local addresses',
-  ),
-  allowUpstreams: networks.describe('CIDRs that are allowed despite --restrict-upstreams, comma-separated'),
-  clusterNetworks: networks.describe('public CIDRs of Pods and Services, for --tenancy=strict, comma-separated'),
+  ...inGroup('reach', {
+    restrictUpstreams: offFlag.describe(
+      'refuse registries, their instances and ACME servers at loopback and link-local addresses',
+    ),
+    allowUpstreams: networks.describe('CIDRs that are allowed despite --restrict-upstreams, comma-separated'),
+    clusterNetworks: networks.describe('public CIDRs of Pods and Services, for --tenancy=strict, comma-separated'),
+  }),
   ...httpProxyFlags,
 };
 

@@ -9,6 +9,12 @@ it.each(Object.entries(catalog))('has examples of %s that only use its flags', (
   expect(usage).toContain(name);
 });
 
+it('shows a flag in the group that it declares, whatever its name', () => {
+  const groups = groupedFlags({ flags: catalog['serve']?.flags ?? [] });
+  const titleOf = (name: string) => groups.find(([, lines]) => lines.map(nameOf).includes(name))?.[0];
+  expect(['skip-formats', 'acme-directory'].map(titleOf)).toEqual(['OpenAPI', 'Flags']);
+});
+
 it.each(['run', 'operator', 'proxy', 'sidecar'])('shows each flag of %s once, in groups of at most 16', (name) => {
   const flags = catalog[name]?.flags ?? [];
   const groups = groupedFlags({ ...catalog[name], flags });

@@ -1,6 +1,6 @@
 // The text of `easegress help`.
 
-import type { FlagLine } from '#proxy/common/process/flags.ts';
+import { flagGroups, type FlagLine } from '#proxy/common/process/flags.ts';
 import type { CommandHelp } from './catalog.ts';
 
 export const usage = `easegress: a service gateway
@@ -59,29 +59,6 @@ Environment variables can replace flags: EASEGRESS_STATE_DIR for --state-dir.
 Exit codes: 0 for success, 1 for a problem, 2 for incorrect usage.
 `;
 
-/** The headings of flags, in display order. A flag belongs to the first group that matches, or else to `Flags`. */
-const groups: readonly (readonly [title: string, names: RegExp])[] = [
-  ['Cluster', /^(kubernetes|kubeconfig|context|release|namespace|pod-|lease-|leader-|publish-)/],
-  [
-    'Between operator and proxies',
-    /^(operator|listen|token-|ca$|ca-|units|proxy-(service|namespace)|fleet|push-|max-sessions|node-name|zone)/,
-  ],
-  ['Admin ports and console', /^(admin|debug-port|console|api-addr|webhook)/],
-  [
-    'Ingress and certificates',
-    /^(ingress|nginx-(?!metrics)|(tcp|udp)-services|default-cert|class-name|external-names)/,
-  ],
-  ['Gateway API and Knative', /^(gateway|knative|private-|easegress-gateway)/],
-  ['Functions, mesh, MQTT, registries, ACME and AI', /^(function|mesh|mqtt|registr|acme|ai-)/],
-  ['Interception', /^(intercept|skip-|networks$|client-address|probes$)/],
-  ['Clients', /^(trusted-peers|request-ids|proxy-protocol|max-connections|http3)/],
-  ['What objects may reach', /^(tenancy|.*-upstreams|cluster-networks|file-roots|config-?map)/],
-  ['Threads, memory and timeouts', /^(threads|memory|cache-size|body-buffer-|waf-|.*-idle)/],
-  ['Shutdown', /^(grace|deadline|ready-until)/],
-  ['Access log', /^access-log/],
-  ['Process log and metrics', /^(log-|max-series|compact-metrics|easegress-metrics|nginx-metrics)/],
-  ['Tracing', /^tracing/],
-];
 /** A command with at most this many flags shows them in one list, without groups. */
 const maxUngrouped = 14;
 
@@ -94,12 +71,9 @@ export function groupedFlags({
   common = [],
 }: Pick<CommandHelp, 'flags' | 'common'>): [title: string, flags: FlagLine[]][] {
   const titleOf = (flag: FlagLine): string =>
-    common.includes(nameOf(flag))
-      ? 'Common flags'
-      : ((flags.length > maxUngrouped ? groups.find(([, names]) => names.test(nameOf(flag)))?.[0] : undefined) ??
-        'Flags');
+    common.includes(nameOf(flag)) ? 'Common flags' : ((flags.length > maxUngrouped ? flag[2] : undefined) ?? 'Flags');
   const byTitle = Map.groupBy(flags, titleOf);
-  const titles = groups.map(([title]) => title);
+  const titles = Object.values(flagGroups);
   return (common.length > 0 ? ['Common flags', ...titles, 'Flags'] : ['Flags', ...titles]).flatMap((title) => {
     const found = byTitle.get(title);
     return found === undefined ? [] : [[title === 'Flags' && common.length > 0 ? 'Other flags' : title, found]];

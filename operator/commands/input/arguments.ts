@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
-import { offFlag, oneOf, parseArguments, SettingsError, settingsOf } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag, oneOf, parseArguments, SettingsError, settingsOf } from '#proxy/common/process/flags.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { Settings } from '#operator/extension.ts';
 import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
@@ -39,21 +39,27 @@ export const operatorFields = {
 
 export const commandFields = {
   kustomizeOptions: z.string().default('').describe('flags for kustomize, as in --kustomize-options=--enable-helm'),
-  kubernetes: offFlag.describe(
-    'read objects from the cluster, also together with -f: the one of the kubeconfig, or in which the command runs',
-  ),
-  kubeconfig: z.string().default('').describe('path of the kubeconfig; default: $KUBECONFIG or ~/.kube/config'),
-  context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
-  namespace: listField
-    .prefault('')
-    .describe(
-      'namespace for objects of files that state none, and the namespaces to read from a cluster, comma-separated (-n); default: `default` for files, and all of a cluster',
+  ...inGroup('cluster', {
+    kubernetes: offFlag.describe(
+      'read objects from the cluster, also together with -f: the one of the kubeconfig, or in which the command runs',
     ),
+    kubeconfig: z.string().default('').describe('path of the kubeconfig; default: $KUBECONFIG or ~/.kube/config'),
+    context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
+    namespace: listField
+      .prefault('')
+      .describe(
+        'namespace for objects of files that state none, and the namespaces to read from a cluster, comma-separated (-n); default: `default` for files, and all of a cluster',
+      ),
+  }),
   output: oneOf('text', 'json', 'yaml').prefault('text').describe('output format: text, json or yaml'),
-  release: z
-    .string()
-    .default('')
-    .describe('release to take the flags of the operator from, as name or namespace/name, if the cluster has several'),
+  ...inGroup('cluster', {
+    release: z
+      .string()
+      .default('')
+      .describe(
+        'release to take the flags of the operator from, as name or namespace/name, if the cluster has several',
+      ),
+  }),
   ...operatorFields,
 };
 

@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
 import { z } from 'zod';
-import { offFlag, type ParsedArguments, SettingsError } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag, type ParsedArguments, SettingsError } from '#proxy/common/process/flags.ts';
 import { isLocalName, localDomains } from './local-ca.ts';
 
 const commaSeparated = z.string().transform((text) =>
@@ -32,37 +32,39 @@ export const serveSettings = z.strictObject({
     .url({ protocol: /^https$/, error: 'a URL that starts with https://' })
     .optional()
     .describe("directory of the CA of a public --host; default: Let's Encrypt"),
-  openapi: z.string().min(1, 'a file').optional().describe('OpenAPI document that the requests to --to must follow'),
-  basePath: z
-    .string()
-    .startsWith('/', 'a path such as /v1')
-    .optional()
-    .describe('with --openapi: what precedes its paths; default: as in its `servers`'),
-  validation: z
-    .enum(['enforce', 'log'])
-    .default('enforce')
-    .describe('with --openapi: `log` passes invalid requests, and reports them'),
-  passPaths: commaSeparated
-    .refine((paths) => paths.every((path) => /^\/[^{}]*$/.test(path)), 'paths such as /docs,/static/*')
-    .optional()
-    .describe('with --openapi: paths that it lacks and that are open to all, comma-separated'),
-  multiSegmentParameters: commaSeparated
-    .optional()
-    .describe('with --openapi: path parameters that can hold slashes, comma-separated'),
-  forwardKey: offFlag.describe('with --openapi: pass API keys on to a server that checks them too'),
-  serverSchemes: commaSeparated
-    .optional()
-    .describe('with --openapi: security schemes that only the server checks, comma-separated'),
-  strictTimes: offFlag.describe('with --openapi: refuse times without a zone'),
-  skipFormats: commaSeparated
-    .optional()
-    .describe('with --openapi: formats that are not checked, comma-separated, or `all`'),
-  skipUnsupportedPatterns: offFlag.describe('with --openapi: leave patterns that cannot be run to the server'),
-  apiName: z
-    .string()
-    .regex(/^[a-z](?:[a-z\d-]{0,48}[a-z\d])?$/, 'a name such as pets')
-    .optional()
-    .describe('with --openapi: name of the objects; default: api'),
+  ...inGroup('openapi', {
+    openapi: z.string().min(1, 'a file').optional().describe('OpenAPI document that the requests to --to must follow'),
+    basePath: z
+      .string()
+      .startsWith('/', 'a path such as /v1')
+      .optional()
+      .describe('with --openapi: what precedes its paths; default: as in its `servers`'),
+    validation: z
+      .enum(['enforce', 'log'])
+      .default('enforce')
+      .describe('with --openapi: `log` passes invalid requests, and reports them'),
+    passPaths: commaSeparated
+      .refine((paths) => paths.every((path) => /^\/[^{}]*$/.test(path)), 'paths such as /docs,/static/*')
+      .optional()
+      .describe('with --openapi: paths that it lacks and that are open to all, comma-separated'),
+    multiSegmentParameters: commaSeparated
+      .optional()
+      .describe('with --openapi: path parameters that can hold slashes, comma-separated'),
+    forwardKey: offFlag.describe('with --openapi: pass API keys on to a server that checks them too'),
+    serverSchemes: commaSeparated
+      .optional()
+      .describe('with --openapi: security schemes that only the server checks, comma-separated'),
+    strictTimes: offFlag.describe('with --openapi: refuse times without a zone'),
+    skipFormats: commaSeparated
+      .optional()
+      .describe('with --openapi: formats that are not checked, comma-separated, or `all`'),
+    skipUnsupportedPatterns: offFlag.describe('with --openapi: leave patterns that cannot be run to the server'),
+    apiName: z
+      .string()
+      .regex(/^[a-z](?:[a-z\d-]{0,48}[a-z\d])?$/, 'a name such as pets')
+      .optional()
+      .describe('with --openapi: name of the objects; default: api'),
+  }),
   print: offFlag.describe('print the manifests for `easegress run`, and serve nothing'),
   stateDir: z
     .string()

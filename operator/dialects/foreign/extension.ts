@@ -6,7 +6,7 @@ import { misplacedRestriction } from '#operator/dialects/ingress/resources/missp
 import { bearsOnProtection } from '#operator/dialects/ingress/resources/foreign-annotations.ts';
 import type { Extension } from '#operator/extension.ts';
 import { readerOf } from '#operator/kubernetes/access.ts';
-import { oneOf } from '#proxy/common/process/flags.ts';
+import { inGroup, oneOf } from '#proxy/common/process/flags.ts';
 import { foreignCompile } from './compile/protections.ts';
 import {
   convertedKinds,
@@ -16,11 +16,11 @@ import {
   unlistedKind,
 } from './resources/policies.ts';
 
-const fields = {
+const fields = inGroup('ingress', {
   foreignProtections: oneOf('close', 'warn')
     .prefault('close')
     .describe('close the routes that another controller would protect, or only warn'),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof fields>> {}

@@ -1,18 +1,18 @@
 import { z } from 'zod';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import type { GatewayOptions } from './compile/options.ts';
 import type { FlagFault, Settings } from '#operator/extension.ts';
 import { serviceOptionsSchema } from './services/options.ts';
 import { easegressGatewayController } from './resources/gateway-class.ts';
 import { jsonField } from '#operator/resources/json-flag.ts';
 
-export const gatewayFolderFields = {
+export const gatewayFolderFields = inGroup('gatewayApi', {
   easegressGatewayClasses: offFlag.describe(
     `in a cluster, also serve the GatewayClasses of ${easegressGatewayController}`,
   ),
-};
+});
 
-export const gatewayFields = {
+export const gatewayFields = inGroup('gatewayApi', {
   gatewayApi: offFlag.describe(
     "read the cluster's Gateways, routes and BackendTLSPolicies; those in files are always read",
   ),
@@ -22,7 +22,7 @@ export const gatewayFields = {
   gatewayServices: jsonField(serviceOptionsSchema, '{"fleets":{"default":{"selector":{"app":"proxy"}}}}').describe(
     'how to create a Service for each Gateway of a separate class, as JSON; default: none is created',
   ),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof gatewayFolderFields & typeof gatewayFields>> {}

@@ -1,7 +1,7 @@
 // The operator's Ingress flags and the compile options derived from them. Per-Ingress settings belong in the Ingress.
 
 import { z } from 'zod';
-import { offFlag, optionalValue } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag, optionalValue } from '#proxy/common/process/flags.ts';
 import { isHttpPort } from '#operator/resources/http-server/fleet-port.ts';
 import { ingressOfFiles, type IngressOptions } from './compile/options.ts';
 import type { FlagFault, Settings } from '#operator/extension.ts';
@@ -25,7 +25,7 @@ const configMapName = z
   .regex(/^$|^[a-z\d-]+\/[a-z\d.-]+$/, 'namespace/name')
   .default('');
 
-export const ingressFields = {
+const ownFields = inGroup('ingress', {
   ingressPorts: z
     .string()
     .regex(/^$|^\d{1,5},\d{1,5}$/, 'two ports such as 8080,8443')
@@ -70,6 +70,9 @@ export const ingressFields = {
     .prefault('')
     .describe('GlobalFilters without which Ingresses answer 503 (a,b); CLASS=NAME requires one for a single class'),
   externalNames: offFlag.describe('allow Services of type ExternalName as backends of Ingresses'),
+});
+
+const nginxFields = inGroup('nginx', {
   // The value is optional. A next argument with a dot or slash is a file or URL, not a class name.
   nginxClass: optionalValue(/^(\w[\w,-]*)?$/, z.string().max(253))
     .transform((name) => (name === 'true' ? 'nginx' : name))
@@ -91,11 +94,13 @@ export const ingressFields = {
     .describe('options of the ConfigMap of ingress-nginx for --nginx-class, as a JSON object'),
   tcpServicesConfigmap: configMapName.describe('ConfigMap with the TCP services of ingress-nginx, as namespace/name'),
   udpServicesConfigmap: configMapName.describe('ConfigMap with the UDP services of ingress-nginx, as namespace/name'),
-};
+});
 
-export const ingressPublishFields = {
+export const ingressFields = { ...ownFields, ...nginxFields };
+
+export const ingressPublishFields = inGroup('nginx', {
   nginxPublish: offFlag.describe('also write the address to the Ingresses of --nginx-class'),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof ingressFields & typeof ingressPublishFields>> {}

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import type { FlagFault, Settings } from '#operator/extension.ts';
 import { knativeClassFor, type KnativeGateway } from './options.ts';
 
-export const knativeFields = {
+export const knativeFields = inGroup('gatewayApi', {
   knative: offFlag.describe("read the cluster's Knative Ingresses; needs --private-port and --private-host"),
   knativeClass: z
     .string()
@@ -17,7 +17,7 @@ export const knativeFields = {
     .describe(
       'DNS name of the public Service of the proxies, for the status of Knative Ingresses; default: --private-host',
     ),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof knativeFields>> {}

@@ -7,7 +7,7 @@
 
 import { z } from 'zod';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { autoCertSources } from '#operator/compile/hooks.ts';
 import type { Extension } from '#operator/extension.ts';
@@ -25,7 +25,9 @@ import {
 import { managerCell, managers } from './compile/managers.ts';
 import { type ManagerSpec, managerKind, readManager } from './resources/manager.ts';
 
-const fields = { acme: offFlag.describe("read the cluster's AutoCertManagers; those in files are always read") };
+const fields = inGroup('features', {
+  acme: offFlag.describe("read the cluster's AutoCertManagers; those in files are always read"),
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof fields>> {}

@@ -9,14 +9,14 @@ import type { ResourceKind } from '#operator/resources/kind.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { configMapsIn } from '#operator/resources/references.ts';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import { controllerCell, controllers, expansion } from './compile/controllers.ts';
 import { budgetedConsumers } from './compile/price-warnings.ts';
 import { controllerKind, type ControllerSpec, readController } from './resources/controller.ts';
 
-const fields = {
+const fields = inGroup('features', {
   aiGateway: offFlag.describe("read the cluster's AIGatewayControllers; those in files are always read"),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof fields>> {}

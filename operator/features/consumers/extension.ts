@@ -4,13 +4,13 @@ import type { z } from 'zod';
 import type { Extension } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import { ledgers } from '#proxy/common/contract/reports/budgets.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import { compileConsumers } from './compile/directory.ts';
 import { consumerKind, type ConsumerSpec, planKind, type PlanSpec } from './resources/kinds.ts';
 
-const fields = {
+const fields = inGroup('features', {
   consumers: offFlag.describe("read the cluster's Consumers and Plans; those in files are always read"),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof fields>> {}

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { type FunctionOptions, functionsOfFiles } from './compile/options.ts';
 import type { FlagFault, Settings } from '#operator/extension.ts';
+import { inGroup } from '#proxy/common/process/flags.ts';
 
 const runtimes = ['inline', 'container', 'knative'] as const;
 
@@ -10,7 +11,7 @@ const list = z.string().transform((text) => [...new Set(text.split(',').filter((
 const names = (pattern: RegExp, expected: string) =>
   list.refine((all) => all.every((name) => pattern.test(name)), expected);
 
-export const functionFields = {
+export const functionFields = inGroup('features', {
   functionNamespaces: names(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/, 'names of namespaces, separated by commas')
     .prefault('')
     .describe('namespaces of the cluster in which functions may run, comma-separated; default: none'),
@@ -26,7 +27,7 @@ export const functionFields = {
     .regex(/^[-a-zA-Z0-9.]*$|^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:]*$/, 'a host name or an IP address, without a port')
     .default('')
     .describe('name or address of the proxies, at which cron triggers call functions; default: cron calls fail'),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof functionFields>> {}

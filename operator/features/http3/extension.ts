@@ -3,14 +3,15 @@
 
 import { z } from 'zod';
 import type { Extension } from '#operator/extension.ts';
+import { inGroup } from '#proxy/common/process/flags.ts';
 
-const fields = {
+const fields = inGroup('cluster', {
   udpService: z
     .string()
     .regex(/^$|^[a-z][-a-z0-9]{0,62}$/, 'the name of a Service')
     .default('')
     .describe("Service in the operator's namespace whose UDP ports follow --http3"),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof fields>> {}

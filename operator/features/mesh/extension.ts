@@ -15,7 +15,7 @@ import { provide } from '#operator/compile/engine/graph.ts';
 import { discovery, pathBackends } from '#operator/compile/hooks.ts';
 import { jsonField } from '#operator/resources/json-flag.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import { pick } from '#proxy/common/primitives/mapping.ts';
 import { meshServices, meshClaims } from './compile/claims.ts';
 import { meshBackend } from './compile/ingress.ts';
@@ -60,13 +60,13 @@ function meshConditions(input: ConditionInput): readonly Condition[] {
   );
 }
 
-const meshFields = {
+const meshFields = inGroup('features', {
   mesh: offFlag.describe(
     'in a cluster: read ServiceMeshes and the Pods that have sidecars; a folder always has the mesh',
   ),
-};
+});
 
-const meshOperatorFields = {
+const meshOperatorFields = inGroup('features', {
   meshSidecar: jsonField(sidecarOptionsSchema, '{"image":"easegress:1","operator":"operator.example:9443"}').describe(
     'the sidecar that the webhook adds to Pods, as JSON; default: none is added',
   ),
@@ -76,7 +76,7 @@ const meshOperatorFields = {
     .refine((ms) => ms >= 1000 && ms <= 90 * 86_400_000, 'a duration from 1s to 2160h, such as 24h')
     .prefault('24h')
     .describe('how long certificates of the mesh are valid; they are renewed after two thirds of it'),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof meshFields & typeof meshOperatorFields>> {}

@@ -13,7 +13,7 @@ import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { pathBackends } from '#operator/compile/hooks.ts';
 import { precedenceText, precedenceOf } from '#operator/compile/routes/hosts.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import { optionalAddress } from '#proxy/common/process/optional-address.ts';
 import { mqttBackend, mqttProxyCell, mqttVolumeInput, oneProxyInput } from './compile/mqtt-proxy.ts';
 import type { Extension, FlagFault, Settings } from '#operator/extension.ts';
@@ -24,19 +24,19 @@ import { objectNamed, itemsOf, type NamedObject } from '#operator/resources/name
 import { readMqttProxy } from './resources/read-mqtt-proxy.ts';
 import { configMapsIn, certificateReferences } from '#operator/resources/references.ts';
 
-const mqttFields = {
+const mqttFields = inGroup('features', {
   mqtt: offFlag.describe("read the cluster's MQTTProxies; those in files are always read"),
   mqttOneProxy: offFlag.describe('the cluster has one proxy, so MQTTProxies may use `brokerMode` without a store'),
   mqttVolume: offFlag.describe(
     'the cluster has one proxy with a persistent volume, so MQTTProxies may use `store.sqlite`',
   ),
-};
+});
 
-const mqttApiFields = {
+const mqttApiFields = inGroup('features', {
   mqttApi: optionalAddress(9093, ':9093').describe(
     'address of the HTTP interface that publishes MQTT messages and ends sessions, in a cluster; default: off',
   ),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof mqttFields & typeof mqttApiFields>> {}

@@ -3,11 +3,11 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { type ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 
-export const registryFields = {
+export const registryFields = inGroup('features', {
   registries: offFlag.describe("read the cluster's ServiceRegistries; those in files are always read"),
-};
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof registryFields>> {}

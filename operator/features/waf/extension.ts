@@ -8,11 +8,13 @@ import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { configMapsIn } from '#operator/resources/references.ts';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import { controllerCell, controllers, expansion } from './compile/rule-groups.ts';
 import { controllerKind, type ControllerSpec, readController } from './resources/controller.ts';
 
-const fields = { waf: offFlag.describe("apply ModSecurity annotations, and read the cluster's WAFControllers") };
+const fields = inGroup('features', {
+  waf: offFlag.describe("apply ModSecurity annotations, and read the cluster's WAFControllers"),
+});
 
 declare module '#operator/extension.ts' {
   interface Settings extends z.infer<z.ZodObject<typeof fields>> {}

@@ -2,8 +2,9 @@ import { isLoopback } from '#operator/admin/console/access/local-guard.ts';
 import type { FlagFault } from '#operator/extension.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { optionalAddress } from '#proxy/common/process/optional-address.ts';
+import { inGroup } from '#proxy/common/process/flags.ts';
 
-export const adminApiFields = {
+export const adminApiFields = inGroup('admin', {
   apiAddr: optionalAddress(2381, 'localhost:2381')
     .refine(
       (address) => address === null || isLoopback(address.host),
@@ -12,7 +13,7 @@ export const adminApiFields = {
     .describe(
       "loopback address of Easegress's admin API, which edits the manifests; without a value, port 2381; default: off",
     ),
-};
+});
 
 export function adminApiFault(settings: {
   readonly kubernetes: boolean;

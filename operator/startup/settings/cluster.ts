@@ -2,6 +2,7 @@
 // are in its own namespace and have the release name as a prefix.
 
 import { z } from 'zod';
+import { inGroup } from '#proxy/common/process/flags.ts';
 
 const labelField = z
   .string()
@@ -18,36 +19,40 @@ export interface ProxyAccount {
 }
 
 export const clusterFields = {
-  release: labelField
-    .prefault('easegress')
-    .describe('name of the release, used as a prefix for the objects that the operator creates'),
-  podName: z.string().default('').describe('name of the Pod in which the operator runs'),
-  podNamespace: z
-    .string()
-    .default('')
-    .describe(
-      'namespace of that Pod, for the objects that the operator creates; default: certificate authority and tokens are files',
-    ),
-  podUid: z.string().default('').describe('UID of that Pod'),
-  podAddress: z
-    .string()
-    .default('')
-    .describe('IP address of that Pod, for the server certificate and the other replicas'),
-  peerTokenFile: z
-    .string()
-    .prefault('/var/run/secrets/easegress/peer-token')
-    .describe(
-      'file with a ServiceAccount token for the audience easegress-peer, which authenticates the operator to the leader',
-    ),
-  proxyServiceAccounts: z
-    .string()
-    .transform((text) => text.split(',').filter((account) => account !== ''))
-    .refine((accounts) => accounts.every((account) => accountPattern.test(account)), {
-      message: 'ServiceAccounts as namespace/name or namespace/name=fleet, separated by commas',
-    })
-    .transform((accounts) => accounts.map(accountOf))
-    .prefault('')
-    .describe('ServiceAccounts of proxies, comma-separated; default: `<release>-proxy` in the namespace of the Pod'),
+  ...inGroup('cluster', {
+    release: labelField
+      .prefault('easegress')
+      .describe('name of the release, used as a prefix for the objects that the operator creates'),
+    podName: z.string().default('').describe('name of the Pod in which the operator runs'),
+    podNamespace: z
+      .string()
+      .default('')
+      .describe(
+        'namespace of that Pod, for the objects that the operator creates; default: certificate authority and tokens are files',
+      ),
+    podUid: z.string().default('').describe('UID of that Pod'),
+    podAddress: z
+      .string()
+      .default('')
+      .describe('IP address of that Pod, for the server certificate and the other replicas'),
+  }),
+  ...inGroup('push', {
+    peerTokenFile: z
+      .string()
+      .prefault('/var/run/secrets/easegress/peer-token')
+      .describe(
+        'file with a ServiceAccount token for the audience easegress-peer, which authenticates the operator to the leader',
+      ),
+    proxyServiceAccounts: z
+      .string()
+      .transform((text) => text.split(',').filter((account) => account !== ''))
+      .refine((accounts) => accounts.every((account) => accountPattern.test(account)), {
+        message: 'ServiceAccounts as namespace/name or namespace/name=fleet, separated by commas',
+      })
+      .transform((accounts) => accounts.map(accountOf))
+      .prefault('')
+      .describe('ServiceAccounts of proxies, comma-separated; default: `<release>-proxy` in the namespace of the Pod'),
+  }),
 };
 
 function accountOf(text: string): ProxyAccount {

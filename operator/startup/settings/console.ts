@@ -2,12 +2,13 @@ import { isLoopback } from '#operator/admin/console/access/local-guard.ts';
 import type { FlagFault } from '#operator/extension.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { optionalAddress } from '#proxy/common/process/optional-address.ts';
+import { inGroup } from '#proxy/common/process/flags.ts';
 
-export const consoleFields = {
+export const consoleFields = inGroup('admin', {
   console: optionalAddress(0, '127.0.0.1:9092').describe(
     'port or address of the web console; without a value, a free port on loopback; default: off',
   ),
-};
+});
 
 /** Without a cluster, there is no way to authenticate a user on another machine. */
 export function consoleFault(settings: {

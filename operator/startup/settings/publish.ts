@@ -2,11 +2,11 @@
 // is written.
 
 import { z } from 'zod';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import type { FlagFault } from '#operator/extension.ts';
 import { isAddress } from '#operator/control/status/writing/addresses.ts';
 
-export const publishFields = {
+export const publishFields = inGroup('cluster', {
   publishService: z
     .string()
     .regex(
@@ -24,7 +24,7 @@ export const publishFields = {
   publishNodeAddresses: offFlag.describe(
     'write the addresses of the nodes with a ready proxy to the status of Ingresses',
   ),
-};
+});
 
 export function publishFault(settings: {
   readonly kubernetes: boolean;

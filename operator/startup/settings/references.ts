@@ -1,10 +1,10 @@
 // Flags for what the operator reads from a cluster only on request, because it needs more permissions.
 
 import { z } from 'zod';
-import { offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, offFlag } from '#proxy/common/process/flags.ts';
 import type { FlagFault } from '#operator/extension.ts';
 
-export const referenceFields = {
+export const referenceFields = inGroup('reach', {
   configMaps: offFlag.describe('read the ConfigMaps of the cluster that filters refer to'),
   customFiltersFrom: z
     .string()
@@ -13,7 +13,7 @@ export const referenceFields = {
     .describe(
       "the operator's namespace, to run custom filters from its ConfigMaps; needs --config-maps; default: none",
     ),
-};
+});
 
 export function customFiltersFault(settings: {
   readonly customFiltersFrom: string;

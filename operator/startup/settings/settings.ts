@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
-import { oneOf, readSettings, offFlag } from '#proxy/common/process/flags.ts';
+import { inGroup, oneOf, readSettings, offFlag } from '#proxy/common/process/flags.ts';
 import { connectFields } from '#operator/control/connect-policy.ts';
 import type { FlagFault, Settings, Extension } from '#operator/extension.ts';
 import { flagFieldsOf } from '#operator/startup/combine.ts';
@@ -34,48 +34,56 @@ const listField = z.string().transform((text) => text.split(',').filter((name) =
 
 const coreFields = {
   files: z.string().default('').describe('folder or file with manifests to serve'),
-  kubernetes: offFlag.describe(
-    'serve the objects of a cluster: of the kubeconfig, or the one in which the operator runs',
-  ),
-  kubeconfig: z
-    .string()
-    .default('')
-    .describe(
-      'path of the kubeconfig; default: $KUBECONFIG, ~/.kube/config, or the cluster in which the operator runs',
+  ...inGroup('cluster', {
+    kubernetes: offFlag.describe(
+      'serve the objects of a cluster: of the kubeconfig, or the one in which the operator runs',
     ),
-  context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
-  namespace: listField
-    .prefault('')
-    .describe(
-      'namespaces to serve, comma-separated; default: all, and IngressClasses are read too. With a folder: the namespace for objects that state none',
-    ),
-  clusterDomain: z
-    .string()
-    .toLowerCase()
-    .regex(/^[-a-z0-9.]{1,253}$/, 'a domain such as cluster.local')
-    .prefault(defaultClusterDomain)
-    .describe('DNS domain of the cluster; certificates of servers with other names are verified by default'),
-  listen: addressField.prefault('127.0.0.1:9443').describe('address on which proxies connect'),
-  names: z
-    .string()
-    .default('')
-    .transform((text) => text.split(',').filter((name) => name !== ''))
-    .describe('additional names and addresses for the server certificate, comma-separated'),
+    kubeconfig: z
+      .string()
+      .default('')
+      .describe(
+        'path of the kubeconfig; default: $KUBECONFIG, ~/.kube/config, or the cluster in which the operator runs',
+      ),
+    context: z.string().default('').describe('context of the kubeconfig; default: its current context'),
+    namespace: listField
+      .prefault('')
+      .describe(
+        'namespaces to serve, comma-separated; default: all, and IngressClasses are read too. With a folder: the namespace for objects that state none',
+      ),
+    clusterDomain: z
+      .string()
+      .toLowerCase()
+      .regex(/^[-a-z0-9.]{1,253}$/, 'a domain such as cluster.local')
+      .prefault(defaultClusterDomain)
+      .describe('DNS domain of the cluster; certificates of servers with other names are verified by default'),
+  }),
+  ...inGroup('push', {
+    listen: addressField.prefault('127.0.0.1:9443').describe('address on which proxies connect'),
+    names: z
+      .string()
+      .default('')
+      .transform((text) => text.split(',').filter((name) => name !== ''))
+      .describe('additional names and addresses for the server certificate, comma-separated'),
+  }),
   ...connectFields,
   stateDir: z
     .string()
     .prefault(join(homeFolder(), '.local', 'state', 'easegress', 'operator'))
     .describe('folder for the certificate authority, the token, and certificates by ACME'),
-  tokenFile: z
-    .string()
-    .default('')
-    .describe('file with the tokens that proxies may use; default: `token` in the state folder'),
-  webhookListen: addressField
-    .nullable()
-    .default(null)
-    .describe('address of the admission webhook, for the API server; default: off'),
-  admin: addressField.prefault('127.0.0.1:9091').describe('address of /healthz, /readyz and /metrics'),
-  debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
+  ...inGroup('push', {
+    tokenFile: z
+      .string()
+      .default('')
+      .describe('file with the tokens that proxies may use; default: `token` in the state folder'),
+  }),
+  ...inGroup('admin', {
+    webhookListen: addressField
+      .nullable()
+      .default(null)
+      .describe('address of the admission webhook, for the API server; default: off'),
+    admin: addressField.prefault('127.0.0.1:9091').describe('address of /healthz, /readyz and /metrics'),
+    debugPort: portField.nullable().default(null).describe('port of /debug on loopback; default: off'),
+  }),
   ...consoleFields,
   ...adminApiFields,
   ...referenceFields,
@@ -86,12 +94,12 @@ const coreFields = {
   ...publishFields,
 };
 
-const logFields = {
+const logFields = inGroup('log', {
   logLevel: oneOf('error', 'warn', 'info', 'debug')
     .prefault('info')
     .describe('minimum level to log: error, warn, info or debug'),
   logFormat: oneOf('json', 'text').prefault('json').describe('format of the log: json or text'),
-};
+});
 
 export type OperatorSettings = z.infer<z.ZodObject<typeof coreFields & typeof logFields>> & Settings;
 

@@ -153,13 +153,41 @@ export function oneOf<const W extends readonly [string, ...string[]]>(...words: 
   return z.enum(words, `one of ${words.join(', ')}`);
 }
 
-export type FlagLine = readonly [flag: string, description: string];
+/** The headings under which `--help` shows flags, in this order. */
+export const flagGroups = {
+  openapi: 'OpenAPI',
+  cluster: 'Cluster',
+  push: 'Between operator and proxies',
+  admin: 'Admin ports and console',
+  ingress: 'Ingress and certificates',
+  nginx: 'In place of ingress-nginx',
+  gatewayApi: 'Gateway API and Knative',
+  features: 'Functions, mesh, MQTT and other features',
+  interception: 'Interception',
+  clients: 'Clients',
+  reach: 'What objects may reach',
+  resources: 'Threads, memory and timeouts',
+  shutdown: 'Shutdown',
+  accessLog: 'Access log',
+  log: 'Process log and metrics',
+  tracing: 'Tracing',
+} as const;
+
+const headings = new WeakMap<object, string>();
+
+/** Puts these settings under a heading of `--help`. A changed copy of a setting needs its own call. */
+export function inGroup<F extends z.ZodRawShape>(group: keyof typeof flagGroups, fields: F): F {
+  for (const field of Object.values(fields)) headings.set(field, flagGroups[group]);
+  return fields;
+}
+
+export type FlagLine = readonly [flag: string, description: string, heading?: string | undefined];
 
 /** One line per flag, for `--help`. `without` names settings that the command does not use. */
 export function flagLines(schema: z.ZodObject, without: readonly string[] = []): FlagLine[] {
   return Object.entries(schema.shape)
     .filter(([key]) => !without.includes(key))
-    .map(([key, field]) => [flagOf(key), descriptionOf(field)]);
+    .map(([key, field]) => [flagOf(key), descriptionOf(field), headings.get(field)]);
 }
 
 /** Names the flag or variable, the value given, and what is expected. */

@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net';
 import { z } from 'zod';
-import { readSettings } from '#proxy/common/process/flags.ts';
+import { inGroup, readSettings } from '#proxy/common/process/flags.ts';
 import { memoryLimit } from '#proxy/common/process/container-memory.ts';
 import { listField } from '#proxy/common/process/list-flags.ts';
 import { addressField, numberField, proxySettingsSchema, switchField } from '#proxy/settings.ts';
@@ -17,10 +17,16 @@ const { shape } = proxySettingsSchema;
 
 export const runnerSettingsSchema = z.strictObject({
   name: z.string().min(1).max(253).prefault('runner').describe('name of the runner in logs'),
-  listen: addressField.prefault('127.0.0.1:8070').describe('address at which proxies call functions'),
-  admin: addressField.prefault('127.0.0.1:9092').describe('address of /healthz, /readyz and /metrics'),
+  ...inGroup('push', {
+    listen: addressField.prefault('127.0.0.1:8070').describe('address at which proxies call functions'),
+  }),
+  ...inGroup('admin', {
+    admin: addressField.prefault('127.0.0.1:9092').describe('address of /healthz, /readyz and /metrics'),
+  }),
   operator: shape.operator,
-  tokenFile: z.string().default('').describe('file with the token that authenticates the runner to the operator'),
+  ...inGroup('push', {
+    tokenFile: z.string().default('').describe('file with the token that authenticates the runner to the operator'),
+  }),
   caFile: shape.caFile,
   ca: shape.ca,
   memory: numberField(0, 1_048_576)
@@ -36,15 +42,23 @@ export const runnerSettingsSchema = z.strictObject({
   allowProcesses: switchField
     .prefault('false')
     .describe('let all functions start processes, which can do whatever the runner can'),
-  restrictUpstreams: switchField
-    .prefault('false')
-    .describe('refuse connections of functions to loopback and link-local addresses'),
+  ...inGroup('reach', {
+    restrictUpstreams: switchField
+      .prefault('false')
+      .describe('refuse connections of functions to loopback and link-local addresses'),
+  }),
   allowUpstreams: shape.allowUpstreams,
   refuseUpstreams: shape.refuseUpstreams,
   clusterNetworks: shape.clusterNetworks,
   ...httpProxyFlags,
   grace: shape.grace,
-  deadline: z.string().pipe(shape.deadline.unwrap()).prefault('30s').describe('time after --grace for calls to finish'),
+  ...inGroup('shutdown', {
+    deadline: z
+      .string()
+      .pipe(shape.deadline.unwrap())
+      .prefault('30s')
+      .describe('time after --grace for calls to finish'),
+  }),
   logLevel: shape.logLevel,
   logFormat: shape.logFormat,
 });

@@ -18,7 +18,7 @@ import {
 import { collectorUrl } from '#proxy/common/contract/units/collector.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
-import { oneOf, SettingsError } from '#proxy/common/process/flags.ts';
+import { inGroup, oneOf, SettingsError } from '#proxy/common/process/flags.ts';
 import type { AccessLogFormat } from './access-log.ts';
 import type { LogExport } from './access-log-export-types.ts';
 
@@ -44,7 +44,7 @@ function wholeNumber(min: number, max: number) {
   return parsed(parse, `a whole number from ${min} to ${max}`);
 }
 
-export const accessLogFlags = {
+export const accessLogFlags = inGroup('accessLog', {
   accessLog: z.string().prefault('stdout').describe('where to write the access log: stdout, off, or a file'),
   accessLogFormat: oneOf('text', 'json')
     .nullable()
@@ -93,7 +93,7 @@ export const accessLogFlags = {
     .string()
     .default('')
     .describe('file with the certificate authorities to verify the collector with'),
-};
+});
 
 type Flags = z.infer<z.ZodObject<typeof accessLogFlags>> & {
   readonly name: string;

@@ -3,9 +3,9 @@
 
 import { z } from 'zod';
 import { proxyUrlIn } from '../../primitives/net/proxy-variables.ts';
-import { oneOf, SettingsError } from '../flags.ts';
+import { inGroup, oneOf, SettingsError } from '../flags.ts';
 
-export const httpProxyFlags = {
+export const httpProxyFlags = inGroup('reach', {
   useEnvProxy: oneOf('true', 'false')
     .optional()
     .describe(
@@ -15,7 +15,7 @@ export const httpProxyFlags = {
     .string()
     .optional()
     .describe('hosts that tenants may call through that proxy with --tenancy=strict, written as in NO_PROXY'),
-};
+});
 
 /** Call this before threads start. */
 export function applyHttpProxyFlags(settings: z.infer<z.ZodObject<typeof httpProxyFlags>>, env = process.env): void {

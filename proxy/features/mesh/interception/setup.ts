@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { listField, networksField } from '#proxy/common/process/list-flags.ts';
-import { flagOf, oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { inGroup, flagOf, oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
 import { redirectConnections } from './netfilter.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -16,7 +16,7 @@ const portsField = listField()
   )
   .default([]);
 
-export const setupFlags = {
+export const setupFlags = inGroup('interception', {
   skipIncomingPorts: portsField.describe('with --intercept setup: ports of the Pod that are not redirected'),
   skipOutgoingPorts: portsField.describe('with --intercept setup: ports of destinations that are not redirected'),
   skipOutgoingNetworks: networksField()
@@ -28,7 +28,7 @@ export const setupFlags = {
   clientAddress: oneOf('caller', 'pod')
     .prefault('caller')
     .describe("with --intercept setup: the address that the application sees as its client's, caller or pod"),
-};
+});
 
 const setupSchema = z.object({ ...setupFlags, intercept: z.string(), service: z.string().optional() });
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
-import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
+import { inGroup, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
 import { listField } from '#proxy/common/process/list-flags.ts';
 import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.ts';
 import {
@@ -42,17 +42,21 @@ const labelsField = listField()
 
 /** The webhook sets these in a namespace with the label of the mesh. */
 const interceptionFlags = {
-  intercept: z
-    .enum(['off', 'setup', 'on'])
-    .default('off')
-    .describe('in a Pod: `setup` redirects all of its TCP connections and exits, and `on` serves them'),
+  ...inGroup('interception', {
+    intercept: z
+      .enum(['off', 'setup', 'on'])
+      .default('off')
+      .describe('in a Pod: `setup` redirects all of its TCP connections and exits, and `on` serves them'),
+  }),
   ...setupFlags,
-  probes: z
-    .string()
-    .transform(parseProbes)
-    .pipe(forwardedProbes)
-    .default({})
-    .describe("with --intercept on: the application's probes, as JSON"),
+  ...inGroup('interception', {
+    probes: z
+      .string()
+      .transform(parseProbes)
+      .pipe(forwardedProbes)
+      .default({})
+      .describe("with --intercept on: the application's probes, as JSON"),
+  }),
 };
 
 const ownFlags = {
@@ -60,7 +64,9 @@ const ownFlags = {
     .string('required: the name of the service, as in --service orders')
     .pipe(dnsLabel)
     .describe('name of the service in the mesh'),
-  namespace: dnsLabel.prefault('default').describe('namespace of the service'),
+  ...inGroup('cluster', {
+    namespace: dnsLabel.prefault('default').describe('namespace of the service'),
+  }),
   port: numberField(0, 65_535)
     .prefault('0')
     .describe('port of the application; 0: it only makes calls, and takes none'),
@@ -100,20 +106,26 @@ const ownFlags = {
 
 const proxyFlags = {
   name: z.string().min(1).max(253).default(hostname).describe('name of the instance in logs; default: the host name'),
-  operator: listField().prefault('127.0.0.1:9443').describe('addresses of the operator as host:port, comma-separated'),
-  tokenFile: z
-    .string()
-    .prefault(join(operatorFolder, 'token'))
-    .describe('file with the token that authenticates the sidecar to the operator'),
-  caFile: z
-    .string()
-    .prefault(join(operatorFolder, 'ca.pem'))
-    .describe('file with the certificate authorities to verify the operator with'),
+  ...inGroup('push', {
+    operator: listField()
+      .prefault('127.0.0.1:9443')
+      .describe('addresses of the operator as host:port, comma-separated'),
+    tokenFile: z
+      .string()
+      .prefault(join(operatorFolder, 'token'))
+      .describe('file with the token that authenticates the sidecar to the operator'),
+    caFile: z
+      .string()
+      .prefault(join(operatorFolder, 'ca.pem'))
+      .describe('file with the certificate authorities to verify the operator with'),
+  }),
   ca: shape.ca,
   nodeName: shape.nodeName,
   zone: shape.zone,
   stateDir: shape.stateDir,
-  admin: addressField.prefault(`:${sidecarPorts.admin}`).describe('address of /healthz, /readyz and /metrics'),
+  ...inGroup('admin', {
+    admin: addressField.prefault(`:${sidecarPorts.admin}`).describe('address of /healthz, /readyz and /metrics'),
+  }),
   debugPort: shape.debugPort,
   ...accessLogFlags,
   logLevel: shape.logLevel,
@@ -131,7 +143,9 @@ const proxyFlags = {
   grace: shape.grace,
   deadline: shape.deadline,
   ...tracingFlags.shape,
-  tracingServiceName: z.string().min(1, 'a name').optional().describe('name in traces; default: that of --service'),
+  ...inGroup('tracing', {
+    tracingServiceName: z.string().min(1, 'a name').optional().describe('name in traces; default: that of --service'),
+  }),
   maxSeries: shape.maxSeries,
 };
 
