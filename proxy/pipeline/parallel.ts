@@ -8,7 +8,7 @@
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { hasServed } from './answers.ts';
-import type { Context, FlowEnd } from './context.ts';
+import { type Context, defaultNamespace, type FlowEnd } from './context.ts';
 import type { AbortListener, Deferred, FilterInstance, FilterScope, HandleResult } from './filter.ts';
 import type { PipelineInstance } from './instance.ts';
 import type { RecentStates } from './recent-states.ts';
@@ -76,6 +76,8 @@ class ParallelRun implements AbortListener {
   private readonly contexts: readonly Context[];
   private running: number;
   private failed = false;
+  /** A node of the default namespace has failed, so the client's response is that node's refusal. */
+  private isFailureShown = false;
   /** The first step that has ended a branch. */
   private failedStep: { readonly step: Step; readonly failure: ProxyError } | null = null;
   private stopTimer: (() => void) | null = null;
@@ -114,10 +116,11 @@ class ParallelRun implements AbortListener {
   private ended(branch: number, end: FlowEnd): void {
     const { flow, namespaces: own } = this.parts.branches[branch] as Branch;
     const last = this.contexts[branch] as Context;
-    const { step, schema } = flow.nodes[last.node] ?? {};
+    const { step, schema, namespace } = flow.nodes[last.node] ?? {};
     const isRefused = last.unmapped && !hasServed(schema, last.steps.at(-1)?.result ?? '', last.response);
     if (end === 'failed' || end === 'aborted' || isRefused) {
       this.failed = true;
+      this.isFailureShown ||= isRefused && namespace === defaultNamespace;
       const failure = last.failure ?? last.aborted;
       if (step !== undefined && failure !== null) this.failedStep ??= { step, failure };
       const rest = flow.nodes.slice(last.node).filter(({ filter }) => filter !== null);
@@ -139,7 +142,7 @@ class ParallelRun implements AbortListener {
       this.ctx.join(context, namespaces);
     }
     if (this.failed && !this.ctx.isTolerated(branchFailed)) {
-      this.ctx.answer = null;
+      if (!this.isFailureShown) this.ctx.answer = null;
       this.failedStep?.step.answerFailure(this.ctx, this.failedStep.failure);
     }
     this.turn.complete(this.failed ? branchFailed : '');
