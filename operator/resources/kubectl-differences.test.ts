@@ -56,6 +56,11 @@ describe('a field that refuses our reading', () => {
 });
 
 describe('what a folder accepts', () => {
+  it('has a warning that names the object', () => {
+    const { findings } = readDocument(readYaml(header('on')).documents[0]?.value, '');
+    expect(findings).toMatchObject([{ code: 'AmbiguousYaml', kind: 'Filter', name: 'a' }]);
+  });
+
   it.each<[string, object, RegExp]>([
     [header('on'), { spec: { header: { set: { 'X-Beta': 'on' } } } }, /set.X-Beta: .* true for kubectl.*write `"on"`/],
     [withData('a: [no]'), { spec: { data: { a: ['no'] } } }, /^spec.data.a.0: .* false for kubectl/],

@@ -330,7 +330,7 @@ describe('the state of a request', () => {
     const mergedByJoin = `defaultRequest defaultResponse namedRequests namedResponses upstreamNotes hooks keptBodies
       traces failure`;
     const endsWithTheBranch = `slots namespace aborted hold closed flow node unmapped steps handling
-      deferred earlyResult earlyFailure nodeStartedAt flowDone`;
+      deferred earlyResult earlyFailure nodeStartedAt flowDone serverError`;
     const decided = new Set(`${setByFork} ${mergedByJoin} ${endsWithTheBranch}`.split(/\s+/));
     const undecided = Object.keys(testContext()).filter((field) => !decided.has(field));
     expect(undecided, 'move the field to SharedState, or list it here if each branch needs its own').toEqual([]);

@@ -124,14 +124,20 @@ it('shows the login that a new prefix hides', async () => {
 `);
 });
 
+it.each([
+  ['follows the call', through([proxy(), login()])],
+  ['the flow leaves out', through([login(), proxy()], { flow: [{ filter: 'proxy' }] })],
+])('reports a route as no longer served with a login that %s', async (_, after) => {
+  expect((await reportOf(guarded, after)).changes).toMatchObject([{ kinds: ['no-longer-served'] }]);
+});
+
 it.each<[string, Fields[], Fields[]]>([
-  ['requests can get past login', guarded, through([proxy(), login()])],
   [
     'requests can get past login',
     guarded,
     through([login(), proxy()], { flow: [{ filter: 'login', jumpIf: { invalid: 'proxy' } }, { filter: 'proxy' }] }),
   ],
-  ['lost: login', guarded, through([login(), proxy()], { flow: [{ filter: 'proxy' }] })],
+  ['lost: login', guarded, through([proxy()])],
   ['lost: jwt.audiences of login', through([login({ audiences: ['shop'] }), proxy()]), guarded],
   ['Plan default/free is allowed more: quota.day', customers(), customers({}, 20)],
   ['lost: disabled of Consumer default/ada', customers({ disabled: true }), customers()],

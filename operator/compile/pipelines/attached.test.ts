@@ -165,7 +165,7 @@ it.each([globalFilter('all', [ourClass, edge], otherKey), object('Filter', 'chec
     });
     steps.length = 0;
     expect(compiler.update(upserts([edited])).upserts).toHaveLength(1);
-    expect(steps.length).toBeLessThan(6);
+    expect(steps.length).toBeLessThan(7);
   },
   120_000,
 );

@@ -151,10 +151,10 @@ describe('decompression in ResponseAdaptor', () => {
   it.each([
     ['is no gzip', Buffer.from('abc')],
     ['is cut short', gzipSync(Buffer.from('abc')).subarray(0, 20)],
-  ])('returns decompressFailed for a body that %s, and leaves the response unchanged', async (_, body) => {
+  ])('returns decompressFailed and 503 for a body that %s', async (_, body) => {
     const message = await ended(run({ decompress: 'gzip' }, { body, fields: gzipped }));
-    expect([message.result, message.end, fieldsOf(message)]).toEqual(['decompressFailed', 'ended', gzipped]);
-    expect((await bodyOf(message)).equals(body)).toBe(true);
+    expect([message.result, message.end, message.response?.status]).toEqual(['decompressFailed', 'ended', 503]);
+    expect(fieldsOf(message)).not.toHaveProperty('Content-Encoding');
   });
 
   it('decodes a body of unknown length until it is cut off', async () => {

@@ -257,7 +257,8 @@ describe('in a proxy', () => {
     ['the timeouts', MqttConnection.prototype, 'tick'],
   ])('a bug in %s of MQTT closes that connection', async (_, owner, method) => {
     const port = await reservePort();
-    await using sites = await startSites([object('MQTTProxy', 'odd', { port, address: '127.0.0.1', anonymous: true })]);
+    const broker = { port, address: '127.0.0.1', anonymous: true, brokerMode: true };
+    await using sites = await startSites([object('MQTTProxy', 'odd', broker)]);
     const odd = await connectClient(port, { clientId: 'odd' });
     const closed = new Promise<void>((resolve) => odd.client.once('close', resolve));
     using planted = plant(owner, method, once());

@@ -32,7 +32,8 @@ it.each(['http/protobuf', 'http/json', 'grpc'])('sends the durations of requests
     pipeline('down', [{ name: 'down', kind: 'Mock', rules: [{ match: {}, code: 503 }] }]),
   );
   await using _gateway = await GatewayProcess.start({ 'web.yaml': web });
-  for (const path of ['/shop', '/shop', '/down']) await ask(port, get(path));
+  await vi.waitFor(() => ask(port, get('/shop')), 10_000);
+  for (const path of ['/shop', '/down']) await ask(port, get(path));
 
   const lastValues = () => {
     const [metric] = JSON.parse(receiver.batches.at(-1) ?? 'null')?.resourceMetrics[0].scopeMetrics[0].metrics ?? [];
