@@ -72,7 +72,6 @@ export { aiGatewayProxySchema, openApiValidatorSchema };
 export { rateLimiterAccess } from './rate-limiter/access.ts';
 export {
   consumerAccess,
-  type ConsumerSelector,
   modelAccessFields,
   planAccess,
 } from '#proxy/toolkit/consumers/schema.ts';

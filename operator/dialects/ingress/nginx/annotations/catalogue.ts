@@ -46,9 +46,3 @@ export const catalogue: AnnotationCatalogue = {
   keys: new Map(features.flatMap(({ keys }) => Object.entries(keys))),
   options: new Map(features.flatMap(({ options = {} }) => Object.entries(options))),
 };
-
-/** The key of an annotation that restricts access in ingress-nginx, whatever its prefix; else null. */
-export function protectingKeyOf(name: string): string | null {
-  const key = name.slice(name.indexOf('/') + 1);
-  return key !== name && catalogue.keys.get(key)?.protects === true ? key : null;
-}
