@@ -4,6 +4,10 @@
 // them from an extension (`portOpeners` in hooks.ts).
 // A server whose settings differ from those of its port is refused. Its hosts and paths stay in the routing table and
 // answer 503; otherwise a server that matches any host would get their requests.
+//
+//   the port of a server ─┬─ is not among the fleet's ports ─▶ no listener          PortNotExposed
+//                         ├─ has other settings ─────────────▶ attached and closed  PortSettingConflict
+//                         └─ has the same settings ──────────▶ attached; closed only if the server itself is refused
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -50,7 +54,8 @@ const settingsCell: CellKind<PortSettings | null> = {
         ? null
         : portSettingsOf({ ...configured, http3: fleet.http3 === true, refused: false });
     }
-    return (read.get(portClaims, port)?.first()?.value ?? openerOf(read, port))?.settings ?? null;
+    const firstServer = read.get(portClaims, port)?.first()?.value;
+    return (firstServer ?? openerOf(read, port))?.settings ?? null;
   },
 };
 
@@ -60,13 +65,18 @@ const deciderCell: CellKind<string> = {
   level: levels.lookups,
   same: (before, after) => before === after,
   compute(port, read) {
-    if (read.get(fleetInput, '') !== null) return 'the fleet';
+    if (hasFleet(read)) return 'the fleet';
     const origin = read.get(portClaims, port)?.first()?.value.origin;
     if (origin !== undefined) return `${origin.kind} ${origin.namespace}/${origin.name}`;
     return openerOf(read, port)?.title ?? '';
   },
 };
 
+function hasFleet(read: Reader): boolean {
+  return read.get(fleetInput, '') !== null;
+}
+
+/** The first extension that opens the port without a server. */
 function openerOf(read: Reader, port: string): { title: string; settings: PortSettings } | undefined {
   return read
     .provided(portOpeners)
@@ -82,9 +92,8 @@ export const listenerCell: CellKind<Output> = {
   compute(port, read) {
     const settings = read.get(settingsCell, port);
     const first = read.get(portClaims, port)?.first();
-    if (settings === null || first === undefined || read.get(fleetInput, '') !== null) {
-      return { units: [], diagnostics: [] };
-    }
+    // The ports of a fleet have their listeners without any server.
+    if (settings === null || first === undefined || hasFleet(read)) return { units: [], diagnostics: [] };
     const content = listenerContent(Number(port), settings, first.value.certificate ?? namedDefault(read));
     const name = listenerOf(Number(port), settings.address);
     return { units: [emit('listener', name, content, [first.value.source])], diagnostics: [] };
@@ -98,9 +107,6 @@ export function namedDefault(read: Reader): string | null {
   read.hold(certificateCell, secret);
   return certificateOfSecret(secret);
 }
-
-/** All other settings restrict access. */
-const mayBeLeftOut: ReadonlySet<keyof PortSettings> = new Set(['keepAlive', 'keepAliveTimeout', 'maxConnections']);
 
 export interface Attachment {
   /** Null if the port cannot be used. */
@@ -116,30 +122,31 @@ export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 
   const port = String(spec.port);
   const settings = read.get(settingsCell, port);
   if (settings === null) {
-    const diagnostics = read.get(fleetInput, '') === null ? [] : [notExposed(read, spec, parsed)];
+    const diagnostics = hasFleet(read) ? [notExposed(read, spec, parsed)] : [];
     return { listener: null, https: false, closed: true, diagnostics };
   }
   const claim = portClaimOf(spec, parsed);
   const listener = listenerOf(spec.port, settings.address);
-  // A refused server accepts all settings of the port, because it only responds with 503.
   const { https } = settings;
+  // A refused server accepts all settings of the port, because it only responds with 503.
   const different = claim.refused ? [] : differences(claim, settings);
   if (different.length === 0) return { listener, https, closed: claim.refused, diagnostics: [] };
   const decider = read.get(deciderCell, port);
-  const ofFleet = read.get(fleetInput, '') !== null;
   const diagnostics = different.map((name) => {
-    const [theirs, ours] = shownSettings(name, settings, claim.settings);
-    const remedy = !ofFleet
-      ? 'use the same value'
-      : mayBeLeftOut.has(name)
-        ? 'remove the field'
-        : name === 'http3'
-          ? 'set `proxy.http3` of the chart'
-          : 'set it for this port in `proxy.ports` of the chart';
-    const message = `port ${port} has ${name} ${theirs} from ${decider}, but here it is ${ours}; ${remedy}, or choose another port`;
+    const [ofPort, ofServer] = shownSettings(name, settings, claim.settings);
+    const remedy = hasFleet(read) ? remedyInFleet(name) : 'use the same value';
+    const message = `port ${port} has ${name} ${ofPort} from ${decider}, but here it is ${ofServer}; ${remedy}, or choose another port`;
     return diagnostic('PortSettingConflict', parsed.source.origin, `spec.${pathOf[name] ?? name}`, message);
   });
   return { listener, https, closed: true, diagnostics };
+}
+
+/** All other settings restrict access, so removing them is no remedy. */
+const mayBeLeftOut: ReadonlySet<keyof PortSettings> = new Set(['keepAlive', 'keepAliveTimeout', 'maxConnections']);
+
+function remedyInFleet(name: keyof PortSettings): string {
+  if (mayBeLeftOut.has(name)) return 'remove the field';
+  return name === 'http3' ? 'set `proxy.http3` of the chart' : 'set it for this port in `proxy.ports` of the chart';
 }
 
 /** The message includes the line to add to the chart values. */
@@ -159,17 +166,17 @@ function notExposed(read: Reader, { port, https }: HttpServerSpec, { source }: P
 
 function differences(claim: PortClaim, settings: PortSettings): readonly (keyof PortSettings)[] {
   return claim.configured.filter(
-    (name) => claim.settings[name] !== settings[name] && !isFormerDefault(name, claim, settings),
+    (name) => claim.settings[name] !== settings[name] && !isDefaultOfEasegress(name, claim, settings),
   );
 }
 
-/** The default of Easegress, which stored objects state. Accepted on ports that have our default. */
-const formerKeepAlive = 60_000;
+/** The default of Easegress, which stored objects contain. Accepted on ports that have our default. */
+const easegressKeepAlive = 60_000;
 
-function isFormerDefault(name: keyof PortSettings, claim: PortClaim, settings: PortSettings): boolean {
+function isDefaultOfEasegress(name: keyof PortSettings, claim: PortClaim, settings: PortSettings): boolean {
   return (
     name === 'keepAliveTimeout' &&
-    claim.settings.keepAliveTimeout === formerKeepAlive &&
+    claim.settings.keepAliveTimeout === easegressKeepAlive &&
     settings.keepAliveTimeout === durationMs(defaultKeepAlive)
   );
 }

@@ -5,6 +5,12 @@
 // Every replica reads the record and measures how long an entry has had no claim, so a change of leader does not reset
 // that time. A restart does reset it, which only keeps a host for longer. A deleted or damaged shard is rewritten as it
 // was last seen.
+//
+// A pass plans the shards that are due, and the leader writes them. Only one pass runs at a time:
+//
+//   new ──start()──▶ idle ──timer──▶ writing        Disposal leads from any state to `ended`.
+//                     ▲                 │
+//                     └── schedules ◀───┘           The next pass is a retry, or the release of a host.
 
 import { backOff, jittered } from '#proxy/common/primitives/back-off.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -43,14 +49,18 @@ export interface CompileProgress {
   readonly loop: { readonly sequence: number };
 }
 
+/** What this replica knows about one shard. */
 interface Slot {
   readonly storage: ShardStorage;
   /** The shard as last read; null if it has never been read. */
   shard: RecordShard | null;
+  /** The stored text as last read; see ShardStorage. */
   text: string | undefined;
   /** Whether the stored text matches `shard`. */
   isStored: boolean;
+  /** The claims or the stored text have changed since the shard was last planned. */
   isDirty: boolean;
+  /** The valid claims, by area. */
   readonly claims: Map<string, HostClaim>;
   /** When each entry lost its last valid claim. Keyed by order and area, so that an assignment resets the time. */
   unclaimed: Map<string, number>;
@@ -70,7 +80,9 @@ export class HostKeeper implements Disposable {
   private progress: CompileProgress | null = null;
   /** The store's sequence that includes the shard that was read last. */
   private shardSequence = 0;
+  /** The passes in a row in which a write has failed. */
   private failures = 0;
+  /** The pass that is scheduled. */
   private next: { readonly at: number; readonly cancel: () => void } | null = null;
 
   constructor(deps: KeeperDeps) {
@@ -150,12 +162,11 @@ export class HostKeeper implements Disposable {
     const text = slot.storage.text();
     if (text === slot.text || this.state === 'ended') return;
     const shard = text === undefined ? null : parseShard(text);
-    if (shard === null && text !== undefined && (text !== '' || slot.isStored)) {
-      const fields = { shard: slot.storage.name };
-      this.deps.log.warn(
-        fields,
-        'a part of the record of host holders is missing or invalid; the leader writes it again',
-      );
+    const wasDeleted = text === '' && slot.isStored;
+    const isDamaged = text !== undefined && text !== '' && shard === null;
+    if (wasDeleted || isDamaged) {
+      const message = 'a part of the record of host holders is missing or invalid; the leader writes it again';
+      this.deps.log.warn({ shard: slot.storage.name }, message);
     }
     slot.text = text;
     slot.isStored = shard !== null;
@@ -181,19 +192,23 @@ export class HostKeeper implements Disposable {
 
   /** A pass that is running schedules the next one itself. */
   private schedule(ms: number): void {
+    if (this.state !== 'idle') return;
     const { clock } = this.deps;
     const at = clock.now() + ms;
-    if (this.state !== 'idle' || (this.next !== null && (this.next.at <= at || this.failures > 0))) return;
+    const hasEarlierPass = this.next !== null && this.next.at <= at;
+    const isBackingOff = this.next !== null && this.failures > 0;
+    if (hasEarlierPass || isBackingOff) return;
     this.next?.cancel();
     this.next = { at, cancel: clock.timer(ms, () => void this.pass()) };
   }
 
   /** Plans all shards from one state of compile, so that claims which arrive together keep their order by age. */
   private async pass(): Promise<void> {
-    const { clock, leadership, random } = this.deps;
+    const { clock, leadership } = this.deps;
     this.next = null;
     // Claims from before the newest shard could give a released host back to its former holder.
-    if ((this.progress?.loop.sequence ?? 0) < this.shardSequence) return this.schedule(compileCheckMs);
+    const isCompileBehind = (this.progress?.loop.sequence ?? 0) < this.shardSequence;
+    if (isCompileBehind) return this.schedule(compileCheckMs);
     this.state = 'writing';
     const now = clock.now();
     const due = this.slots.filter((slot) => slot.isDirty || releaseTime(slot) <= now);
@@ -201,23 +216,30 @@ export class HostKeeper implements Disposable {
     const mayWrite = leadership.mayWrite();
     const round = mayWrite ? nextRound(this.shards) : 0;
     const results = mayWrite ? await Promise.all(due.map((slot) => this.write(slot, round, now))) : [];
+    // The keeper may have been disposed meanwhile.
     if (this.state !== 'writing') return;
     this.state = 'idle';
     this.failures = results.includes(false) ? this.failures + 1 : 0;
-    if (this.failures > 0) this.schedule(jittered(backOff(retryMs, maxRetryMs, this.failures - 1), random));
+    const delay = this.delayOfNextPass(mayWrite, now);
+    if (Number.isFinite(delay)) this.schedule(delay);
+  }
+
+  /** Infinite if only an event can make another pass necessary. */
+  private delayOfNextPass(mayWrite: boolean, passStartedAt: number): number {
+    const { clock, leadership, random } = this.deps;
+    if (this.failures > 0) return jittered(backOff(retryMs, maxRetryMs, this.failures - 1), random);
     // A leader whose renewal is late may write again without a change of leadership.
-    else if (!mayWrite && leadership.leading) this.schedule(retryMs);
-    else if (mayWrite) {
-      const at = Math.min(...this.slots.map((slot) => (slot.isDirty ? now : releaseTime(slot))));
-      if (Number.isFinite(at)) this.schedule(Math.max(0, at - clock.now()));
-    }
+    if (!mayWrite) return leadership.leading ? retryMs : Infinity;
+    const dueAt = Math.min(...this.slots.map((slot) => (slot.isDirty ? passStartedAt : releaseTime(slot))));
+    return Math.max(0, dueAt - clock.now());
   }
 
   /** Returns false if the write must be retried. */
   private async write(slot: Slot, round: number, now: number): Promise<boolean> {
     const { storage, shard, claims, unclaimed } = slot;
     slot.isDirty = false;
-    if (slot.text === undefined) {
+    const isUnreadable = slot.text === undefined;
+    if (isUnreadable) {
       unclaimed.clear();
       return true;
     }
@@ -245,6 +267,7 @@ function isClaimed(claims: Slot['claims'], { area, holder }: HostEntry): boolean
   return claims.get(area)?.object.namespace === holder.namespace;
 }
 
+/** Notes since when each entry has had no claim. For a namespace that is left out, that time starts again with every pass. */
 function noteUnclaimed(slot: Slot, now: number, leftOut: KeeperDeps['leftOut']): void {
   const entries = slot.shard?.hosts.filter((entry) => !isClaimed(slot.claims, entry));
   const since = (entry: HostEntry): number =>

@@ -1,6 +1,11 @@
 // Starts ACME in an operator: opens the storage, and connects the inventory, the renewer and the status to the control
-// plane.
+// plane. Everything that may call for an order leads to one update, which a timer batches:
+//
+//   storage, compile, leadership, renewer ──scheduleUpdate()──▶ waiting ──timer──▶ update() ──▶ idle
+//
+// Changes while the timer waits join its batch. After shutdown, no update is scheduled.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import { connectPolicyFor } from '#operator/control/connect-policy.ts';
@@ -12,52 +17,56 @@ import { describeManager, domainStatuses, managerSummary, registerAcmeMetrics } 
 import { openFolderStorage } from './storage/folder.ts';
 import { SecretStorage } from './storage/secrets.ts';
 import type { Storage, StorageListener } from './storage/storage.ts';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 /** How long startup waits for the stored Secrets. If it goes on without them, proxies keep the certificates that they have. */
 const storageWaitMs = 10_000;
 
+/** An update visits every domain, so batches last longer with many domains. */
+const minBatchMs = 10;
+const batchMsPerDomain = 0.05;
+
 export async function startAcme(context: StartContext): Promise<Running> {
   const { store, refresh, leadership, run } = context;
+  // The storage may report changes while it opens. Those are ignored, because everything is loaded afterwards.
   let onStored: StorageListener = () => undefined;
   const storage = await openStorage(context, (names) => onStored(names));
   const inventory = new Inventory(storage);
   let acks = noAcks;
   let domains: ReturnType<typeof domainStatuses> = [];
-  let pending: NodeJS.Timeout | undefined;
+  let timer: NodeJS.Timeout | undefined;
+  let isShutDown = false;
   // A new error recompiles the whole object that has the name, so errors are passed on in batches.
   const unreported = new Set<string>();
-  // The timer batches changes, for longer with many names. It also keeps `store.apply` out of a running compile.
-  const changed = (): void => {
-    pending ??= setTimeout(
-      () =>
-        contain({ work: 'feature', feature: 'acme' }, () => {
-          pending = undefined;
-          if (unreported.size > 0) store.apply(inventory.problemEvents(unreported));
-          unreported.clear();
-          renewer.reconcile();
-          domains = domainStatuses(inventory, renewer);
-          refresh([...inventory.managers.keys()]);
-        }),
-      10 + domains.length / 20,
-    );
+  const update = (): void => {
+    timer = undefined;
+    if (unreported.size > 0) store.apply(inventory.problemEvents(unreported));
+    unreported.clear();
+    renewer.reconcile();
+    domains = domainStatuses(inventory, renewer);
+    refresh([...inventory.managers.keys()]);
   };
+  // The timer also keeps `store.apply` out of a running compile.
+  const scheduleUpdate = (): void => {
+    if (isShutDown || timer !== undefined) return;
+    const delayMs = minBatchMs + domains.length * batchMsPerDomain;
+    timer = setTimeout(() => contain({ work: 'feature', feature: 'acme' }, update), delayMs);
+  };
+  const policy = connectPolicyFor(context);
   const renewer: Renewer = run.use(
-    new Renewer({ ...context, inventory, storage, policy: connectPolicyFor(context), acks: () => acks, changed }),
+    new Renewer({ ...context, inventory, storage, policy, acks: () => acks, changed: scheduleUpdate }),
   );
   onStored = (names) => {
     store.apply(inventory.loadRecords(names));
     for (const name of names) unreported.add(name);
-    changed();
+    scheduleUpdate();
   };
   onStored([...storage.texts.keys()]);
   store.apply(inventory.problemEvents(unreported));
-  run.defer(leadership.onChange(changed));
+  run.defer(leadership.onChange(scheduleUpdate));
   run.defer(() => {
+    isShutDown = true;
     onStored = () => undefined;
-    // `pending` must stay set, so that `changed` starts no timer after shutdown.
-    pending ??= setTimeout(() => undefined);
-    clearTimeout(pending);
+    clearTimeout(timer);
   });
   return {
     status: {
@@ -73,7 +82,7 @@ export async function startAcme(context: StartContext): Promise<Running> {
     compiled(delta) {
       if (!inventory.applyCompile(delta)) return;
       domains = domainStatuses(inventory, renewer);
-      changed();
+      scheduleUpdate();
     },
     open: ({ metrics }) => registerAcmeMetrics(metrics, () => domains, renewer),
   };

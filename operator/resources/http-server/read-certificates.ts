@@ -2,6 +2,13 @@
 // continue to serve the previous one, or the default certificate if there was none, so that a failed renewal does not
 // take a host down. A server without certificates uses its port's certificate. If the settings for client certificates
 // are invalid, the server is refused.
+//
+//   no `https` ─┬─ no field of TLS ──────────────────────────▶ cleartext
+//               └─ a field of TLS ───────────────────────────▶ refused
+//   `https` ────┬─ invalid settings for clients or of `tls` ─▶ refused
+//               ├─ certificates, valid or not ───────────────▶ served
+//               ├─ none, and a field is invalid ─────────────▶ refused, because that field may have been a certificate
+//               └─ none at all ──────────────────────────────▶ served with the port's default certificate
 
 import {
   readCaBundle,
@@ -51,17 +58,16 @@ export function readCertificates(
   if (!fields.https) return withoutTls(fields, unreadable);
   const findings: Finding[] = [];
   const { pairs, labels } = pairsOf(fields, unreadable, findings);
-  const certificates = pairs.flatMap((pair) => usable(pair, findings));
+  const certificates = pairs.flatMap((pair) => usableCertificate(pair, findings));
   const unusable = labels.filter((label) => !certificates.some((certificate) => certificate.label === label));
   const { clientCa, clientCrl, findings: aboutClients } = readClientPolicy(fields, unreadable);
   findings.push(...aboutClients);
   // compile checks the Secrets, because that needs all objects.
-  const referred = fields.certificateRefs.length > 0 || fields.autoCert;
-  // An invalid field may have been a certificate.
-  const statesNone = labels.length === 0 && !referred && unreadable.size === 0;
-  const lacks = labels.length === 0 && !referred && !statesNone;
-  const refused = aboutClients.length > 0 || lacks;
-  if (statesNone && !defaultCertificate && findings.length === 0) {
+  const hasCertificate = labels.length > 0 || fields.certificateRefs.length > 0 || fields.autoCert;
+  const mayHaveLostCertificate = !hasCertificate && unreadable.size > 0;
+  const refused = aboutClients.length > 0 || mayHaveLostCertificate;
+  const getsUntrustedDefault = !hasCertificate && !defaultCertificate;
+  if (getsUntrustedDefault && !refused) {
     const message =
       'no certificate is configured, so clients get a default one that they do not trust; set `autoCert`, `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`';
     findings.push({ code: 'CertificateMissing', path: ['spec', 'https'], message });
@@ -113,37 +119,41 @@ function pairsOf(fields: Fields, unreadable: ReadonlySet<string>, findings: Find
     const pair = { label: 'certBase64', certificate: fromBase64(certBase64), key: fromBase64(keyBase64) };
     pairs.push({ ...pair, certificateAt, keyAt });
   } else if (certBase64 !== '' && !unreadable.has('keyBase64')) {
-    findings.push(lacking(certificateAt, '`certBase64` has no private key; set `keyBase64`'));
+    findings.push(unpaired(certificateAt, '`certBase64` has no private key; set `keyBase64`'));
   } else if (keyBase64 !== '' && !unreadable.has('certBase64')) {
-    findings.push(lacking(keyAt, '`keyBase64` has no certificate; set `certBase64`'));
+    findings.push(unpaired(keyAt, '`keyBase64` has no certificate; set `certBase64`'));
   }
   // A label such as `constructor` would find an inherited property in the object itself.
   const keysByLabel = new Map(Object.entries(keys));
   for (const label of Object.keys(certs).toSorted()) {
     const [at, certificate, key] = [['spec', 'certs', label], certs[label] ?? '', keysByLabel.get(label)];
     if (key !== undefined) {
-      const pair = { label: `certs/${label}`, certificate: plain(certificate), key: plain(key) };
+      const pair = { label: `certs/${label}`, certificate: decodedPem(certificate), key: decodedPem(key) };
       pairs.push({ ...pair, certificateAt: at, keyAt: ['spec', 'keys', label], ...fields.placesOf?.(label) });
     } else if (!unreadable.has('keys')) {
-      findings.push(lacking(at, 'the certificate has no private key; add it to `keys` under the same label'));
+      findings.push(unpaired(at, 'the certificate has no private key; add it to `keys` under the same label'));
     }
   }
   for (const label of Object.keys(keys).toSorted()) {
     if (Object.hasOwn(certs, label) || unreadable.has('certs')) continue;
     const message = 'the private key has no certificate; add it to `certs` under the same label';
-    findings.push(lacking(['spec', 'keys', label], message));
+    findings.push(unpaired(['spec', 'keys', label], message));
   }
   const inMaps = new Set([...Object.keys(certs), ...Object.keys(keys)]);
-  const single = certBase64 !== '' || keyBase64 !== '' || unreadable.has('certBase64') || unreadable.has('keyBase64');
-  const labels = [...(single ? ['certBase64'] : []), ...[...inMaps].toSorted().map((label) => `certs/${label}`)];
+  const hasSinglePair =
+    certBase64 !== '' || keyBase64 !== '' || unreadable.has('certBase64') || unreadable.has('keyBase64');
+  const labels = [...(hasSinglePair ? ['certBase64'] : []), ...[...inMaps].toSorted().map((label) => `certs/${label}`)];
   return { pairs, labels };
 }
 
-function lacking(path: FieldPath, message: string): Finding {
+function unpaired(path: FieldPath, message: string): Finding {
   return { code: 'CertificateInvalid', path, message };
 }
 
-function usable({ label, certificate, key, certificateAt, keyAt }: Pair, findings: Finding[]): UsableCertificate[] {
+function usableCertificate(
+  { label, certificate, key, certificateAt, keyAt }: Pair,
+  findings: Finding[],
+): UsableCertificate[] {
   const read = validateKeyPair(certificate, key);
   if (!('part' in read)) return [{ label, ...read }];
   const path = read.part === 'key' ? keyAt : certificateAt;
@@ -201,14 +211,15 @@ function clientsOf(
   };
   const ca = check(['spec', 'caCertBase64'], clientCa, readCaBundle);
   const crl = check(['spec', 'tls', 'crlBase64'], clientCrl, readRevocationLists);
-  const asks = tls?.clientAuth;
+  const clientAuth = tls?.clientAuth;
   const at = ['spec', 'tls', 'clientAuth'];
-  if (clientCa === '' && !unreadable.has('caCertBase64')) {
-    if (asks === 'optional' || asks === 'required') {
+  const hasNoCa = clientCa === '' && !unreadable.has('caCertBase64');
+  if (hasNoCa) {
+    if (clientAuth === 'optional' || clientAuth === 'required') {
       findings.push(
         invalidField(
           at,
-          `\`clientAuth\` is ${asks}, but there is no CA to verify client certificates; set \`caCertBase64\``,
+          `\`clientAuth\` is ${clientAuth}, but there is no CA to verify client certificates; set \`caCertBase64\``,
         ),
       );
     }
@@ -217,7 +228,7 @@ function clientsOf(
         invalidField(['spec', 'tls', 'crlBase64'], '`crlBase64` requires the CA that issued it; set `caCertBase64`'),
       );
     }
-  } else if (asks === 'none' && clientCa !== '') {
+  } else if (clientAuth === 'none' && clientCa !== '') {
     findings.push(
       invalidField(at, '`clientAuth` is none, but `caCertBase64` is set; expected `optional` or `required`'),
     );
@@ -234,8 +245,8 @@ function policyFindings({ minVersion, maxVersion, ciphers, curves }: TlsFields):
   for (const name of unknownCiphers(ciphers)) {
     found.push(invalidField(at('ciphers'), `\`ciphers\` has ${name}; expected one OpenSSL name per entry`));
   }
-  const ofOldVersion = ciphers.some((name) => !name.startsWith('TLS_'));
-  if (ciphers.length > 0 && maxVersion === 'TLSv1.2' && !ofOldVersion) {
+  const hasCipherForTls12 = ciphers.some((name) => !name.startsWith('TLS_'));
+  if (ciphers.length > 0 && maxVersion === 'TLSv1.2' && !hasCipherForTls12) {
     found.push(
       invalidField(at('ciphers'), '`ciphers` has none for TLSv1.2; add one, such as `ECDHE-RSA-AES128-GCM-SHA256`'),
     );
@@ -247,6 +258,6 @@ function policyFindings({ minVersion, maxVersion, ciphers, curves }: TlsFields):
 }
 
 /** Easegress accepts both plain and base64-encoded PEM in these maps. */
-function plain(value: string): string {
+function decodedPem(value: string): string {
   return isPem(value) ? value : fromBase64(value);
 }

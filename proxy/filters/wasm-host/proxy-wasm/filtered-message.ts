@@ -4,6 +4,12 @@
 // The head is held back until the module releases the first body bytes. A module that buffers a body can therefore
 // still send its own response, and the length of a changed body is known. The heads of streams, and of responses of
 // unknown length, are forwarded at once.
+//
+//   head ──resumed──▶ body ──source ends──▶ ended ──resumed──▶ passed
+//    └─── there is no body for the module ─────────────────────▶┘
+//
+// The module is called in `head`, for each chunk in `body`, and for the last chunk and the trailers in `ended`. In `passed`
+// it has released everything. A failure or a cancellation leads from any step to `dropped`.
 
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { adjustValidators, dropLengthAndDigests } from '#proxy/pipeline/bodies/content-fields.ts';
@@ -41,14 +47,17 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
   private readonly isRequest: boolean;
   private readonly onHeadForwarded: () => void;
   private step: 'head' | 'body' | 'ended' | 'passed' | 'dropped' = 'head';
-  private mayWait = false;
+  /** Whether the head may be held back until the module releases body bytes. */
+  private mayHoldHead = false;
   private source: Body | null = null;
   private sink: BodySink | null = null;
   private failure: ProxyError | null = null;
   private trailerList: HeaderList | null = null;
   /** Body bytes that the module has not released yet. */
   private readonly kept = new PluginBodyBuffer();
+  /** Counts `kept` against the memory budget, from its second chunk on. */
   private held: HeldBytes | null = null;
+  /** How often the module has asked for the body. */
   private bodyReads = 0;
   private isChanged = false;
   /** Chunks that the module has released, and that the sink has not taken yet. */
@@ -64,25 +73,36 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
 
   // ── for the stream and the host functions ──
 
-  begin(mayWait: boolean): void {
+  begin(mayHoldHead: boolean): void {
     const { message } = this;
     const { exports } = this.stream.instance;
-    this.mayWait = mayWait;
+    this.mayHoldHead = mayHoldHead;
     const callback = this.isRequest ? exports.proxy_on_request_headers : exports.proxy_on_response_headers;
     const isLast = message.body === null || !this.stream.instance.plugin.spec.readBody;
-    if (this.passes(callback, countOf(message), isLast) && this.step === 'head') this.proceed();
+    const continues = this.passes(callback, countOf(message), isLast);
+    // During its callback, the module may have resumed the head itself, or have sent a response.
+    if (continues && this.step === 'head') this.proceed();
   }
 
   /** Resumes the paused head or body. */
   proceed(): void {
     if (!this.stream.isLive) return;
     if (this.step === 'head') this.readBody();
-    else if (this.step === 'body' || this.step === 'ended') this.releaseBody();
+    else if (this.isAtBody) this.releaseBody();
+  }
+
+  private get isAtBody(): boolean {
+    return this.step === 'body' || this.step === 'ended';
+  }
+
+  /** False for a body of unknown length. */
+  private get hasReceivedAll(): boolean {
+    return this.receivedBytes === this.source?.length;
   }
 
   /** The buffered body bytes. Undefined before the body starts, and after all of it has been released. */
   get body(): Buffer | undefined {
-    if (this.step !== 'body' && this.step !== 'ended') return undefined;
+    if (!this.isAtBody) return undefined;
     this.bodyReads++;
     return this.kept.bytes;
   }
@@ -93,7 +113,8 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
     const [from, to] = [Math.min(start, length), Math.min(start + count, length)];
     const growth = data.length - (to - from);
     if (length + growth > maxWholeBody * 2) throw new Error(`it set a body of more than ${sizeText(maxWholeBody * 2)}`);
-    if (this.isHeadForwarded && this.length !== -1 && growth !== 0) {
+    const isLengthSent = this.isHeadForwarded && this.length !== -1;
+    if (isLengthSent && growth !== 0) {
       throw new Error(
         'it changed the size of a body whose length was sent; remove `content-length` from the headers first',
       );
@@ -134,17 +155,20 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
     }
     if (this.held !== null && this.account?.over === true) return this.stream.shed();
     // The module gets the last chunk from end(), together with `end_of_stream`.
-    if (this.receivedBytes !== this.source?.length && this.bodyPasses(false)) this.proceed();
+    if (!this.hasReceivedAll && this.bodyPasses(false)) this.proceed();
   }
 
   end(trailers: HeaderList | null): void {
     if (this.step !== 'body') return;
-    const hasUnshown = trailers !== null && this.receivedBytes === this.source?.length;
-    const isBuffered = hasUnshown ? !this.bodyPasses(false) : this.kept.bytes.length > 0;
+    // chunk() has kept the last chunk for `end_of_stream`. With trailers, the module gets it now as an ordinary chunk.
+    const needsLastChunk = trailers !== null && this.hasReceivedAll;
+    const isBuffered = needsLastChunk ? !this.bodyPasses(false) : this.kept.bytes.length > 0;
+    // That callback may have sent a response.
     if (this.step !== 'body') return;
     this.step = 'ended';
     this.trailerList = trailers;
-    if (trailers === null ? this.bodyPasses(true) : this.trailersPass(trailers, isBuffered)) this.proceed();
+    const continues = trailers === null ? this.bodyPasses(true) : this.trailersPass(trailers, isBuffered);
+    if (continues) this.proceed();
   }
 
   error(cause: ProxyError): void {
@@ -182,6 +206,7 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
     this.forget();
   }
 
+  /** Calls the module. False if it pauses the message. */
   private passes(callback: Callbacks['proxy_on_request_body'], size: number, isLast: boolean): boolean {
     const { stream } = this;
     let action = 0;
@@ -206,25 +231,23 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
     const callback = this.isRequest ? exports.proxy_on_request_trailers : exports.proxy_on_response_trailers;
     const { bodyReads } = this;
     if (!this.passes(callback, trailers.length, false)) return false;
-    return !isBuffered || this.bodyReads > bodyReads || this.bodyPasses(true);
+    const hasReadBody = this.bodyReads > bodyReads;
+    return !isBuffered || hasReadBody || this.bodyPasses(true);
   }
 
   private readBody(): void {
     const { message } = this;
     const { body } = message;
-    if (
-      body === null ||
-      !this.stream.instance.plugin.spec.readBody ||
-      ('status' in message && message.status === 101)
-    ) {
+    const isTunnel = 'status' in message && message.status === 101;
+    if (body === null || isTunnel || !this.stream.instance.plugin.spec.readBody) {
       this.step = 'passed';
       return this.forwardHead();
     }
     this.step = 'body';
     this.source = body;
     message.body = this;
-    const waits = this.mayWait && !isLiveStream(message.headers) && (this.isRequest || body.length !== -1);
-    if (!waits) this.forwardHead();
+    const mayStreamForever = isLiveStream(message.headers) || (!this.isRequest && body.length === -1);
+    if (mayStreamForever || !this.mayHoldHead) this.forwardHead();
     if (this.step === 'body') body.start(this);
   }
 
@@ -254,7 +277,8 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
     while (this.sink !== null && !this.isPaused && this.ready.length > 0) this.sink.chunk(this.ready.shift() as Buffer);
     const { sink, step, failure } = this;
     if (step === 'body') return sink === null || this.isPaused ? this.source?.pause() : this.source?.resume();
-    if (sink === null || this.ready.length > 0 || (step !== 'passed' && failure === null)) return;
+    const isOver = step === 'passed' || failure !== null;
+    if (sink === null || !isOver || this.ready.length > 0) return;
     this.sink = null;
     if (failure === null) sink.end(this.trailerList);
     else sink.error(failure);
