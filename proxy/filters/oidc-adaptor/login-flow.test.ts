@@ -109,7 +109,7 @@ describe('a failed login', () => {
     const failed = await browser.get(answer, page);
     const { text } = failed;
     expect(failed.response?.status).toBe(status);
-    expect(text).toContain(`<a href="${site}/orders?a=1&amp;b=&#34;2&#34;">Try again</a>`);
+    expect(text).toContain(`<a href="${site}/orders?a=1&#38;b=&#34;2&#34;">Try again</a>`);
     expect(text).toContain('id-&#60;7&#62;');
     expect(text).not.toContain('script');
     login.deviations.clear();

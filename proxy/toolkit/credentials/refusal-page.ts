@@ -2,6 +2,7 @@
 // or the provider except its link and the request ID. An ErrorPages filter can replace it like any other error.
 
 import { STATUS_CODES } from 'node:http';
+import { forMarkup } from '#proxy/common/primitives/text/markup.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -55,12 +56,8 @@ function render({ reason, link }: RefusalPage, status: number, requestId: string
     '<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">',
     `<title>${title}</title><h1>${title}</h1>`,
     `<p>${reason}</p>`,
-    link === null ? '' : `<p><a href="${escapeHtml(link.url)}">${link.text}</a></p>`,
-    requestId === '' ? '' : `<p>Request ID: <code>${escapeHtml(requestId)}</code></p>`,
+    link === null ? '' : `<p><a href="${forMarkup(link.url)}">${link.text}</a></p>`,
+    requestId === '' ? '' : `<p>Request ID: <code>${forMarkup(requestId)}</code></p>`,
     '</html>\n',
   ].join('\n');
-}
-
-function escapeHtml(text: string): string {
-  return text.replace(/["&'<>]/g, (char) => (char === '&' ? '&amp;' : `&#${char.charCodeAt(0)};`));
 }
