@@ -32,6 +32,7 @@ export const envoyEdgeSchema = defineFilterSchema({
   spec,
   results: [],
   role: 'adaptor',
+  appliesToRoute: true,
   access: {
     escapedSlashes: (_, after) => weakerIf(after === 'keep'),
     underscores: (_, after) => weakerIf(after === 'allow'),

@@ -15,7 +15,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { contentOf } from '#proxy/runtime/explain/dry-run.ts';
+import { contentOf, ofKind } from '#proxy/runtime/explain/dry-run.ts';
 import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import { hasErrors } from '../../input/check-input.ts';
 import { asChanges } from '../../input/read-input.ts';
@@ -40,6 +40,8 @@ export class State {
   readonly skipped = new Map<string, string>();
   /** The hosts that the public paths of logins name. */
   readonly publicHosts: ReadonlySet<string>;
+  /** The pipelines whose error pages also cover requests without a route. */
+  readonly hostErrorPages: ReadonlySet<string>;
   readonly options: CompilerOptions;
   private readonly directories = new Map<string, Directory>();
   private readonly versions = new Map<string, string>();
@@ -58,6 +60,9 @@ export class State {
       ({ kind, spec }) => filterSchemas.get(kind)?.authentication?.(spec).publicPaths ?? [],
     );
     this.publicHosts = new Set(paths.flatMap(({ host }) => host ?? []));
+    this.hostErrorPages = new Set(
+      ofKind(this.units, 'owner').flatMap(({ content }) => content.errorPages?.pipelines ?? []),
+    );
     const why = whyNotOurs(objects, options);
     for (const [key, object] of this.objects) {
       const unserved = compiler

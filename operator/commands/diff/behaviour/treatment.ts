@@ -94,7 +94,23 @@ export class Treatment {
     this.append('backend', 'other-backend', { identity: [identity, this.share], title: title + this.share });
   }
 
-  addBodyLimit({ maxBodySize, maxGrpcBodySize }: RoutePlan<unknown>): void {
+  /** Records what the plan says beyond the order of its pipelines. */
+  addPlan({ stages, rewritesLast, maxBodySize, maxGrpcBodySize }: RoutePlan<unknown>, rewriteTarget: string): void {
+    const { request = [], response = [] } = Object.groupBy(stages, ({ phase }) => phase);
+    const ofListener = request.filter(({ scope }) => scope === 'listener');
+    const skippable = response.map(({ depth }) => request.length - depth);
+    const settings = {
+      // These pipelines also see the requests that match no route.
+      pipelinesOfListener: ofListener.length || null,
+      pagesWithoutRoute: stages.filter(({ name }) => this.state.hostErrorPages.has(name)).length || null,
+      fallthrough: response.length === 0 ? null : response.map(({ condition }) => condition === 'always'),
+      // For each `afterPipeline`, the number of earlier pipelines whose own responses it sees.
+      coveredPipelines: skippable.some((count) => count > 0) ? skippable : null,
+      // Sample requests cannot show this rewrite, because filters may change the path before it.
+      rewriteAfterFilters: rewritesLast ? rewriteTarget : null,
+    };
+    const backend = this.filters.length;
+    this.add('other-settings', backend === 1 ? settings : { [`backend#${backend}`]: settings });
     const shown = maxBodySize === maxGrpcBodySize ? String(maxBodySize) : `${maxBodySize} (none for gRPC)`;
     this.append('clientMaxBodySize', 'other-limits', { identity: [maxBodySize, maxGrpcBodySize], title: shown });
   }
@@ -135,6 +151,12 @@ export class Treatment {
     }
     this.needsIdentity ||= stage === 'before' && !open.has('');
     for (const filter of content.filters) if (reached.has(filter.name)) this.addLogin(name, filter);
+    for (const [each, filter] of filters) {
+      const { rendersErrors, appliesToRoute } = filter.schema;
+      if (reached.has(each) || (rendersErrors ?? appliesToRoute) !== true) continue;
+      this.addFilter(filter, namespace, this.needsIdentity);
+      reached.add(each);
+    }
     const title = Array.from(reached, (each) => filters.get(each)?.schema.kind).join(', ');
     const labels = Array.from(reached, (each) => filters.get(each)?.generated?.label ?? filters.get(each)?.schema.kind);
     this.append('filters', 'other-filters', {
