@@ -126,7 +126,7 @@ class OpenApiValidator implements FilterInstance<Result> {
   }
 
   private bounded<T>(bytes: number, work: (validation: Validation) => T): T | Problem {
-    beginEffort();
+    beginEffort(true);
     try {
       return work(new Validation(this.schemas, bytes));
     } catch (error) {

@@ -15,9 +15,6 @@ export const maxText = 8 * 1024 * 1024;
 /** Maximum nesting of template calls, of blocks and parentheses, and of maps and lists. */
 export const maxDepth = 100;
 
-/** Time for regular expressions on long strings; see beginEffort(). */
-const maxSearchMs = 50;
-
 export interface Host {
   /** Milliseconds since 1970. */
   now(): number;
@@ -38,7 +35,7 @@ let current: Host | null = null;
 export function beginRun(host: Host): void {
   steps = 0;
   current = host;
-  beginEffort(maxSearchMs);
+  beginEffort(true);
 }
 
 export function host(): Host {

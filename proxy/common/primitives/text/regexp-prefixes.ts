@@ -2,20 +2,8 @@
 // without running the expression. The prefixes are read from RE2's compiled program and not from the pattern: flags,
 // escapes, groups and repetitions have been resolved there, so no second parser can disagree with the engine.
 
-/** The part of a program of re2js that this file reads. re2js exports neither the type nor the operation codes. */
-interface Program {
-  readonly start: number;
-  readonly inst: readonly {
-    readonly op: number;
-    readonly out: number;
-    readonly arg: number;
-    readonly runes: ArrayLike<number>;
-  }[];
-}
+import { op, place, type Program } from './regexp-program.ts';
 
-const op = { alternative: 1, capture: 3, assertion: 4, nothing: 7, characterClass: 8, character: 9 } as const;
-/** The bit in an assertion's `arg` for `^` without the flag `m`, and for `\A`. */
-const startOfText = 4;
 const maxAscii = 0x7f;
 /** The bit in which an ASCII letter differs from its capital. */
 const caseBit = 0x20;
@@ -58,7 +46,7 @@ function followingBranches(instructions: Program['inst'], { next, prefix }: Bran
     case op.nothing:
       return [{ next: out, prefix }];
     case op.assertion:
-      return [{ next: out, prefix: prefix ?? ((arg & startOfText) === 0 ? null : '') }];
+      return [{ next: out, prefix: prefix ?? ((arg & place.textStart) === 0 ? null : '') }];
     // A class of one character is a letter under the flag `i`.
     case op.characterClass:
     case op.character: {

@@ -7,6 +7,7 @@
 // behaviour.
 
 import { RE2JS } from 're2js';
+import { isWordCharacter, meteredSearch } from './metered-search.ts';
 import { mayStartWith, requiredPrefixes } from './regexp-prefixes.ts';
 import { isSimpleText, simpleRegexp } from './simple-regexp.ts';
 import { abridged } from './wording.ts';
@@ -33,34 +34,31 @@ const maxStateBytes = 64 * 1024;
  */
 export const maxEffort = 10_000_000;
 let effort = 0;
-let allowed = maxEffort;
-/** Grace period in milliseconds, counted from when `maxEffort` is first exceeded. */
-let timeoutMs = 0;
-let deadline = 0;
+let isMetered = false;
 let isAccountShared = false;
 
 /** Throws EffortError for texts that are too long for their expressions. */
 function spend(steps: number): void {
   effort += steps;
-  while (effort > allowed) {
-    if (timeoutMs === 0) throw new EffortError();
-    if (deadline === 0) deadline = performance.now() + timeoutMs;
-    if (performance.now() > deadline) throw new EffortError();
-    allowed += maxEffort;
-  }
+  if (effort > maxEffort) throw new EffortError();
 }
 
+/** An instruction of metered-search.ts takes about half the time of a step. */
+function spendVisits(visits: number): void {
+  spend(visits / 2);
+}
+
+/** Above this size, the states of a count overflow their cache, and re2js is slower than a metered search. */
+const maxCachedSize = 256;
+
 /**
- * Starts a new matching budget, for another request or another decision. Each match is charged as if it scanned all the
- * remaining text, which few do. Callers that search long texts pass the number of milliseconds for which the budget may
- * be exceeded.
+ * Starts a new matching budget, for another request or another decision. Each match is charged for its worst case, which
+ * suits paths and headers. Callers that search whole bodies pass `meters`, and pay for the work that was done.
  */
-export function beginEffort(milliseconds = 0): void {
+export function beginEffort(meters = false): void {
   if (isAccountShared) return;
   effort = 0;
-  allowed = maxEffort;
-  timeoutMs = milliseconds;
-  deadline = 0;
+  isMetered = meters;
 }
 
 /** Runs `ask` under one budget, for a decision with several evaluations. Inside, beginEffort() does nothing. */
@@ -219,6 +217,9 @@ class LinearRegexp implements Regexp {
         return text === this.literal;
       case 'none':
         if (!mayStartWith(text, this.prefixes)) return false;
+        // The engines are faster, so they get the first quarter of the budget.
+        if (isMetered && (this.size > maxCachedSize || effort + text.length * this.size > maxEffort / 4))
+          return this.metered(text, 0, -1) !== null;
         if (this.simple === null || !isSimpleText(text)) return this.engine(text.length).test(text);
         spend(text.length * this.size);
         return this.simple.test(text);
@@ -251,22 +252,21 @@ class LinearRegexp implements Regexp {
       this.template = replacement;
     }
     const { parts } = this;
-    const matcher = this.engine(0).matcher(text);
+    const groups = parts.reduce<number>((most, part) => (typeof part === 'number' ? Math.max(most, part) : most), 0);
+    const find = this.finder(text, Math.min(groups, this.groupCount));
     let copied = 0;
     let from = 0;
     // As in Go: an empty match directly after another match is not replaced, and each iteration advances by at least
     // one character.
     while (from <= text.length) {
-      // Each search may scan all the remaining text and still match only the next character.
-      spend((text.length - from) * this.size);
-      if (!matcher.find(from)) break;
-      const start = matcher.start(0);
-      const end = matcher.end(0);
+      const found = find(from);
+      if (found === null) break;
+      const [start = 0, end = 0] = found;
       add('', copied, start);
       if (end > copied || start === 0) {
         for (const part of parts) {
           if (typeof part === 'string') add(part, 0, 0);
-          else if (part <= matcher.groupCount()) add('', matcher.start(part), matcher.end(part));
+          else if (2 * part < found.length) add('', found[2 * part] ?? -1, found[2 * part + 1] ?? -1);
         }
       }
       copied = end;
@@ -277,15 +277,13 @@ class LinearRegexp implements Regexp {
   }
 
   matches(text: string, maxMatches: number): [start: number, end: number][] {
-    const matcher = this.engine(0).matcher(text);
+    const find = this.finder(text, 0);
     const found: [start: number, end: number][] = [];
     let from = 0;
     let formerEnd = -1;
     while (from <= text.length && (maxMatches < 0 || found.length < maxMatches)) {
-      spend((text.length - from) * this.size);
-      if (!matcher.find(from)) break;
-      const start = matcher.start(0);
-      const end = matcher.end(0);
+      const [start, end] = find(from) ?? [];
+      if (start === undefined || end === undefined) break;
       // An empty match directly after another match is ignored.
       if (end > from || start !== formerEnd) found.push([start, end]);
       from = end > from ? end : from + ((text.codePointAt(from) ?? 0) > 0xffff ? 2 : 1);
@@ -316,6 +314,25 @@ class LinearRegexp implements Regexp {
 
   get groupNames(): Readonly<Record<string, number>> {
     return this.re2.namedGroups();
+  }
+
+  /** Returns a search for the next match. It gives the start and end of the match, and of the first `groups` groups. */
+  private finder(text: string, groups: number): (from: number) => number[] | null {
+    if (isMetered) return (from) => this.metered(text, from, groups);
+    const matcher = this.engine(0).matcher(text);
+    return (from) => {
+      // Each search may scan all the remaining text and still match only the next character.
+      spend((text.length - from) * this.size);
+      if (!matcher.find(from)) return null;
+      const positions: number[] = [];
+      for (let group = 0; group <= groups; group++) positions.push(matcher.start(group), matcher.end(group));
+      return positions;
+    };
+  }
+
+  private metered(text: string, from: number, groups: number): number[] | null {
+    const { prog, prefix } = this.re2.re2();
+    return meteredSearch(prog, text, { from, groups, prefix: prefix ?? '', spend: spendVisits });
   }
 
   private engine(characters: number): RE2JS {
@@ -352,7 +369,7 @@ function parseTemplate(template: string, named: Readonly<Record<string, number>>
     }
     const braced = template[i] === '{';
     let end = braced ? i + 1 : i;
-    while (end < template.length && isWord(template.charCodeAt(end))) end++;
+    while (end < template.length && isWordCharacter(template.charCodeAt(end))) end++;
     const name = template.slice(braced ? i + 1 : i, end);
     if (name === '' || (braced && template[end] !== '}')) {
       text += '$'; // malformed: the dollar sign stands for itself
@@ -451,10 +468,6 @@ function literalOf(pattern: string): string | null {
 function withoutLast(text: string): string {
   const last = text.charCodeAt(text.length - 1);
   return text.slice(0, last >= 0xdc00 && last <= 0xdfff ? -2 : -1);
-}
-
-function isWord(c: number): boolean {
-  return (c >= 0x30 && c <= 0x39) || (c >= 0x41 && c <= 0x5a) || (c >= 0x61 && c <= 0x7a) || c === 0x5f;
 }
 
 function isNumber(name: string): boolean {
