@@ -136,7 +136,7 @@ describe('a function on a long text', () => {
     ['swapcase', 'ab'],
     ['js', '=='],
     ['quote', '""'],
-    ['toJson', '\n\n'],
+    ['toJson', '<<'],
     ['trim', '  '],
     ['b32enc', 'ab'],
   ])('counts its work as steps: %s', (name, pair) => {

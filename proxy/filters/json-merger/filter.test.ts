@@ -11,6 +11,7 @@ const bodies: Record<string, string> = {
   '/slow': '{"id":1,"home":{"street":"A"}}',
   '/list': '{"data":[{"a":1,"b":2}]}',
   '/broken': '{"a":',
+  '/deep': '['.repeat(5000) + ']'.repeat(5000),
 };
 const origin = createServer(({ url = '' }, response) => {
   response.setHeader('Vary', url === '/user' ? 'Accept-Encoding, Accept-Language' : 'X-Tenant, accept-language');
@@ -19,6 +20,7 @@ const origin = createServer(({ url = '' }, response) => {
   else if (url === '/chunked') response.writeHead(201).end();
   else if (url === '/private') response.setHeader('CDN-Cache-Control', 'private').end('{}');
   else if (url === '/zipped') response.setHeader('Content-Encoding', 'gzip').end(gzipSync('\uFEFF[2]'));
+  else if (url === '/huge') response.setHeader('Content-Encoding', 'gzip').end(gzipSync(' '.repeat(5 << 20)));
   else if (/^\/\d+$/.test(url)) response.writeHead(Number(url.slice(1))).end('{}');
   else if (url !== '/silent')
     setTimeout(() => response.end(bodies[url] ?? JSON.stringify(url)), url === '/slow' ? 30 : 0);
@@ -47,7 +49,7 @@ const cases: [parts: Record<string, object>, answer: string | number, missing?: 
   [{ stalls: {} }, 504],
 ];
 const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${originPort}` }] }] };
-const guard = { name: 'guard', kind: 'Validator', headers: { 'X-Needed': { values: ['yes'] } } };
+const guard = { name: 'guard', kind: 'Mock', rules: [{ match: {}, code: 403 }] };
 const call = (namespace: string, path = `/${namespace}`) => ({ filter: 'proxy', namespace, path });
 
 function merging(
@@ -67,7 +69,7 @@ function merging(
   });
 }
 
-const names = [...cases.keys(), 'paths', 'guarded', 'caching'].map((name) => `p${name}`);
+const names = [...cases.keys(), 'paths', 'guarded', 'caching', 'broken', 'deep', 'huge'].map((name) => `p${name}`);
 const world = await startWorld({
   via: 'in-process',
   graceMs: 0,
@@ -83,6 +85,7 @@ const world = await startWorld({
         [call('a', '/users/$1')],
         [call('b', `/orders?user=\${id}`)],
       ]),
+      ...['broken', 'deep', 'huge'].map((part) => merging(`p${part}`, { [part]: {} })),
       merging('pcaching', { private: {} }),
       merging('pguarded', { user: {} }, [[call('user')], [{ filter: 'guard', namespace: 'check' }]]),
     ),
@@ -99,6 +102,15 @@ it.each([...cases.entries()])('merges case %d: %j', async (index, [, answer, mis
   expect(headers.has('cache-control')).toBe(missing !== undefined || status !== 200);
 });
 
+it.each([
+  ['broken', 'no valid JSON'],
+  ['deep', 'nested more than 1000 levels deep'],
+  ['huge', 'larger than 4 MiB when decompressed'],
+])('says why it cannot use the part %s', async (part, reason) => {
+  const { status, body } = await world.get(port, `/p${part}/x`);
+  expect([status, body]).toEqual([502, expect.stringContaining(reason)]);
+});
+
 it("escapes text from the client's URL in the path of a branch", async () => {
   expect(JSON.parse((await world.get(port, '/ppaths/x7%26a%3F?q=1')).body)).toEqual({
     a: '/users/7%26a%3F?q=1',
@@ -113,6 +125,7 @@ it('forbids caching if a part forbids it only for CDNs', async () => {
 });
 
 it('does not go on after the failure of a branch that is not among its parts', async () => {
+  expect(world.findings('HTTPServer web')).toEqual([]);
   expect((await world.get(port, '/pguarded/x')).status).toBe(503);
 });
 

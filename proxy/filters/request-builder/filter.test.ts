@@ -75,6 +75,12 @@ describe('a value in `url`', () => {
 });
 
 describe('RequestBuilder', () => {
+  it("responds with 413 if the aliases in a client's YAML multiply", () => {
+    const levels = Array.from({ length: 9 }, (_, n) => `a${n + 1}: &a${n + 1} [${Array(9).fill(`*a${n}`).join()}]`);
+    const request = { ...post(['a0: &a0 [1]', ...levels].join('\n')), version: '1.1' as const };
+    expect(build('body: {{ .req.YAMLBody | toJson | toJson }}', '/', request).response?.status).toBe(413);
+  });
+
   it('builds a request from a method, URL, headers and body', () => {
     const template = `
       method: put

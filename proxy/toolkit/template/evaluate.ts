@@ -4,6 +4,7 @@
 import { isRoundedByDouble } from '#proxy/common/primitives/decimal.ts';
 import { TemplateError, Fault } from './errors.ts';
 import type { Func, Functions } from './functions/define.ts';
+import { growing, type GrowingRun, growthIn, onlyInspects } from './growing-lists.ts';
 import { spend, spendText } from './limits.ts';
 import type { Inserted } from './formats/yaml-places.ts';
 import { noteChangedMap, responseUse } from './response-use.ts';
@@ -20,7 +21,7 @@ import {
   wrongCount,
 } from './values.ts';
 
-export interface Run {
+export interface Run extends GrowingRun {
   dot: unknown;
   /** Slot 0 is `$`. */
   variables: unknown[];
@@ -32,8 +33,6 @@ export interface Run {
   /** The slots of the variables whose values depend on a response (response-use.ts). */
   slotsFromResponses: Set<number> | null;
   depth: number;
-  /** Current offset in the template, for error messages. */
-  at: number;
 }
 
 export type Eval = (run: Run) => unknown;
@@ -52,14 +51,15 @@ export class Evaluator {
     let value: Eval | null = null;
     for (const [index, command] of commands.entries())
       value = this.resultOf(command, this.command(command, value), commands[index + 1]);
-    const last = value as Eval;
-    const [slot] = variables;
-    if (slot === undefined) return last;
-    return (run) => {
-      const assigned = (run.variables[slot] = last(run));
-      if (responseUse.isActive) (run.slotsFromResponses ??= new Set()).add(slot);
-      return assigned;
-    };
+    return assigning(variables[0], value as Eval);
+  }
+
+  /** For an action that only assigns, so that nothing else gets the value. */
+  assignment(pipeline: Pipeline): Eval {
+    const growth = growthIn(pipeline);
+    if (growth === null) return this.pipeline(pipeline);
+    const { list, name, added } = growth;
+    return assigning(list.slot, growing(growth, variable(list.slot, false), this.argument(name, added, 'any')));
   }
 
   /** What a command hands to the `next` one. Null becomes undefined, because Go does not distinguish them here. */
@@ -68,8 +68,9 @@ export class Evaluator {
   }
 
   /** What the function `called` gets for an operand. */
-  protected passedTo(_called: string, operand: Operand): Eval {
-    return this.operand(operand);
+  protected passedTo(called: string, operand: Operand): Eval {
+    const isInspected = operand.kind === 'variable' && operand.names.length === 0 && onlyInspects.test(called);
+    return isInspected ? variable(operand.slot, false) : this.operand(operand);
   }
 
   private fail(reason: string, at: number): never {
@@ -108,14 +109,8 @@ export class Evaluator {
         return (run) => run.dot;
       case 'field':
         return path((run) => run.dot, operand.names, operand.at);
-      case 'variable': {
-        const { slot, names, at } = operand;
-        const read: Eval = (run) => {
-          responseUse.isActive ||= run.slotsFromResponses?.has(slot) === true;
-          return run.variables[slot];
-        };
-        return path(read, names, at);
-      }
+      case 'variable':
+        return path(variable(operand.slot, true), operand.names, operand.at);
       case 'function':
         return this.call(operand.name, [], { piped: null, at: operand.at });
       case 'pipeline':
@@ -208,6 +203,24 @@ export class Evaluator {
       return member.read(object as never, ...(converted as never[]));
     };
   }
+}
+
+function assigning(slot: number | undefined, value: Eval): Eval {
+  if (slot === undefined) return value;
+  return (run) => {
+    const assigned = (run.variables[slot] = value(run));
+    if (responseUse.isActive) (run.slotsFromResponses ??= new Set()).add(slot);
+    return assigned;
+  };
+}
+
+/** `mayBeKept`: the reader may keep a reference to the value. */
+function variable(slot: number, mayBeKept: boolean): Eval {
+  return (run) => {
+    responseUse.isActive ||= run.slotsFromResponses?.has(slot) === true;
+    if (mayBeKept && run.growing !== null) run.growing[slot] = undefined;
+    return run.variables[slot];
+  };
 }
 
 /** These functions change the map that is their first argument. */

@@ -82,6 +82,37 @@ describe('a template', () => {
     expect(mistake(() => render(template))).toMatch(reason);
   });
 
+  it.each([
+    ['{{ $l = append $l . }}', 40_000],
+    ['{{ if lt (len $l) 99999 }}{{ $l = append $l (last $l) }}{{ end }}', 40_000],
+    ['{{ $l = concat $l (list .) }}', 40_000],
+    ['{{ $l = prepend $l . }}', 4000],
+    ['{{ if not (has (toString .) $l) }}{{ $l = append $l (toString .) }}{{ end }}', 4000],
+  ])('builds a long list with %s', (step, count) => {
+    expect(render(`{{ $l := list }}{{ range until ${count} }}${step}{{ end }}{{ len $l }}`)).toBe(String(count));
+  });
+
+  it.each([
+    [
+      '{{ $l := list }}{{ range until 20000 }}{{ $l = append $l (dict "id" (div . 2)) }}{{ end }}{{ len (uniq $l) }}',
+      '10000',
+    ],
+    ['{{ $m := dict }}{{ range until 20000 }}{{ $_ := merge $m (dict (toString .) 1) }}{{ end }}{{ len $m }}', '20000'],
+    ['{{ uniq (list 1 1.0 10 "1" (list 1) (list 1.0) (list "1") -1 0.1) }}', '[1 10 1 [1] [1] -1 0.1]'],
+  ])('does work in proportion to its input: %s', (template, expected) => {
+    expect(render(template)).toBe(expected);
+  });
+
+  it.each([
+    ['{{ $b := $a }}{{ $a = append $a 3 }}{{ $b }}', '[1 2]'],
+    ['{{ $b := dict "a" $a }}{{ $a = append $a 3 }}{{ $b.a }}', '[1 2]'],
+    ['{{ $a = append $a $a }}{{ $a = concat $a $a }}{{ $a }}', '[1 2 [1 2] 1 2 [1 2]]'],
+    ['{{ range $a }}{{ $a = append $a . }}{{ end }}{{ $a }}', '[1 2 1 2]'],
+    ['{{ with $a = append $a 3 }}{{ $a = append $a 4 }}{{ . }}{{ end }}', '[1 2 3]'],
+  ])('does not change a list that something else refers to: %s', (template, expected) => {
+    expect(render(`{{ $a := list 1 }}{{ $a = append $a 2 }}${template}`)).toBe(expected);
+  });
+
   it('is refused when blocks are nested too deeply', () => {
     expect(mistake(() => compileTemplate('{{ if 1 }}'.repeat(5000)))).toMatch(/nested/);
     expect(mistake(() => compileTemplate(`{{ ${'('.repeat(5000)}1${')'.repeat(5000)} }}`))).toMatch(/nested/);

@@ -113,6 +113,7 @@ export function runOn<T>(data: unknown, tree: Tree, execute: (run: Run) => T): T
     inserted: [],
     withoutResponses,
     slotsFromResponses: null,
+    growing: null,
     depth: 0,
     at: 0,
   };
@@ -214,7 +215,7 @@ class Compiler {
     const { pipeline } = node;
     const authored = this.constantsOf(pipeline);
     const text = pipeline.variables.length === 0 ? this.compileAction(pipeline) : null;
-    const assign = text === null ? this.evaluator.pipeline(pipeline) : null;
+    const assign = text === null ? this.evaluator.assignment(pipeline) : null;
     return (run) => {
       const missing = missingValuesPrinted();
       assign?.(run);

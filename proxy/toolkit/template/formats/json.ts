@@ -110,6 +110,7 @@ const withHtml = /[\u2028\u2029<>&]/g;
 export function jsonString(text: string, escapesHtml: boolean): string {
   if (!mayNeedEscape.test(text)) return `"${text}"`;
   const quoted = text.isWellFormed() ? JSON.stringify(text) : withInvalidBytes(text);
+  spend((quoted.length - text.length) / 8);
   return replaceEach(
     quoted,
     escapesHtml ? withHtml : always,

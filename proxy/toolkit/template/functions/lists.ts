@@ -1,8 +1,23 @@
 // Sprig functions for lists. None of them modifies its arguments.
 
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { parseDecimal } from '#proxy/common/primitives/decimal.ts';
 import { Fault, TypeFault } from '../errors.ts';
-import { spend } from '../limits.ts';
-import { GoMap, GoObject, Int, compareNumbers, isTrue, sortedEntries, typeOf, typedList } from '../values.ts';
+import { spend, spendText } from '../limits.ts';
+import {
+  GoMap,
+  GoObject,
+  Int,
+  compareNumbers,
+  integerOf,
+  isNumber,
+  isTrue,
+  kindOf,
+  stringOf,
+  sortedEntries,
+  typeOf,
+  typedList,
+} from '../values.ts';
 import { func, variadic, type Func, type Functions } from './define.ts';
 import { toInt64 } from './numbers.ts';
 
@@ -11,31 +26,31 @@ export const listFunctions: Functions = {
   tuple: variadic([], 'any', (...values) => values),
   ...withMust(
     'append',
-    func(['any', 'any'], (list, value) => [...itemsOf(list), value]),
+    func(['any', 'any'], (list, value) => copiedItems(list).concat([value])),
   ),
   ...withMust(
     'push',
-    func(['any', 'any'], (list, value) => [...itemsOf(list), value]),
+    func(['any', 'any'], (list, value) => copiedItems(list).concat([value])),
   ),
   ...withMust(
     'prepend',
-    func(['any', 'any'], (list, value) => [value, ...itemsOf(list)]),
+    func(['any', 'any'], (list, value) => [value].concat(copiedItems(list))),
   ),
   ...withMust(
     'first',
-    func(['any'], (list) => itemsOf(list)[0] ?? null),
+    func(['any'], (list) => asList(list)[0] ?? null),
   ),
   ...withMust(
     'last',
-    func(['any'], (list) => itemsOf(list).at(-1) ?? null),
+    func(['any'], (list) => asList(list).at(-1) ?? null),
   ),
   ...withMust(
     'rest',
-    func(['any'], (list) => itemsOf(list).slice(1)),
+    func(['any'], (list) => copiedItems(list).slice(1)),
   ),
   ...withMust(
     'initial',
-    func(['any'], (list) => itemsOf(list).slice(0, -1)),
+    func(['any'], (list) => copiedItems(list).slice(0, -1)),
   ),
   ...withMust(
     'reverse',
@@ -45,14 +60,7 @@ export const listFunctions: Functions = {
     'compact',
     func(['any'], (list) => itemsOf(list).filter(isTrue)),
   ),
-  ...withMust(
-    'uniq',
-    func(['any'], (list) => {
-      const found: unknown[] = [];
-      for (const item of itemsOf(list)) if (!includes(found, item)) found.push(item);
-      return found;
-    }),
-  ),
+  ...withMust('uniq', func(['any'], unique)),
   ...withMust(
     'without',
     variadic(['any'], 'any', (list, ...others) => {
@@ -61,11 +69,11 @@ export const listFunctions: Functions = {
   ),
   ...withMust(
     'has',
-    func(['any', 'any'], (item, list) => list !== null && includes(itemsOf(list), item)),
+    func(['any', 'any'], (item, list) => list !== null && includes(asList(list), item)),
   ),
   ...withMust('slice', variadic(['any'], 'any', slice)),
   ...withMust('chunk', func(['int', 'any'], chunk)),
-  concat: variadic([], 'any', (...lists) => lists.flatMap(itemsOf)),
+  concat: variadic([], 'any', (...lists) => ([] as unknown[]).concat(...lists.map(copiedItems))),
   deepEqual: func(['any', 'any'], isDeepEqual),
 };
 
@@ -74,16 +82,62 @@ function withMust(name: string, definition: Func): Functions {
   return { [name]: definition, [`must${name[0]?.toUpperCase()}${name.slice(1)}`]: definition };
 }
 
-function itemsOf(list: unknown): readonly unknown[] {
-  if (!Array.isArray(list) && !(list instanceof Uint8Array)) {
-    throw new TypeFault(`expected a list, found a value of type ${typeOf(list)}`);
-  }
+function asList(list: unknown): readonly unknown[] {
+  if (Array.isArray(list)) return list;
+  if (!(list instanceof Uint8Array)) throw new TypeFault(`expected a list, found a value of type ${typeOf(list)}`);
   spend(list.length);
-  return Array.isArray(list) ? list : Array.from(list, (byte) => new Int('uint8', BigInt(byte)));
+  return Array.from(list, (byte) => new Int('uint8', BigInt(byte)));
+}
+
+/** For a function that looks at each item. */
+export function itemsOf(list: unknown): readonly unknown[] {
+  const items = asList(list);
+  spend(items.length);
+  return items;
+}
+
+/** The engine copies or searches this many items in the time of one step. */
+const itemsPerStep = 16;
+
+/** For a function that only copies the items. */
+export function copiedItems(list: unknown): readonly unknown[] {
+  const items = asList(list);
+  spend(items.length / itemsPerStep);
+  return items;
 }
 
 function includes(list: readonly unknown[], wanted: unknown): boolean {
-  return list.some((item) => isDeepEqual(wanted, item));
+  if (typeof wanted !== 'string' || wanted.length > 64) return list.some((item) => isDeepEqual(wanted, item));
+  spend(list.length / itemsPerStep);
+  return list.includes(wanted);
+}
+
+function unique(list: unknown): unknown[] {
+  const found = new Map<string, unknown[]>();
+  return itemsOf(list).filter((item) => {
+    const similar = getOrInsert(found, outlineOf(item), () => []);
+    return !similar.some((other) => isDeepEqual(item, other)) && similar.push(item) > 0;
+  });
+}
+
+/** Equal values have the same outline, and few others do. */
+function outlineOf(value: unknown): string {
+  spend(1);
+  let outline: string;
+  if (isNumber(value)) outline = significantDigits(stringOf(value) ?? String(integerOf(value) ?? value));
+  else if (typeof value !== 'object' || value === null || value instanceof GoObject) outline = String(value);
+  else if (kindOf(value) === 'slice') outline = asList(value).map(outlineOf).join();
+  else
+    outline = sortedEntries(value)
+      .map(([key, member]) => `${key}:${outlineOf(member)}`)
+      .join();
+  spendText(outline.length);
+  return outline;
+}
+
+/** The same for all spellings of a number. A double would not tell long IDs apart. */
+function significantDigits(digits: string): string {
+  return parseDecimal(digits)?.digits ?? digits;
 }
 
 /** Like Go's reflect.DeepEqual, except that numbers of all types are compared by value, so 1 equals 1.0. */
@@ -108,13 +162,14 @@ function isDeepEqual(a: unknown, b: unknown): boolean {
 }
 
 function slice(list: unknown, ...indexes: unknown[]): unknown {
-  const items = itemsOf(list);
+  const items = asList(list);
   if (items.length === 0) return null;
   const start = indexes.length > 0 ? Number(toInt64(indexes[0])) : 0;
   const end = indexes.length > 1 ? Number(toInt64(indexes[1])) : items.length;
   if (start < 0 || end < start || end > items.length) {
     throw new Fault(`the range ${start} to ${end} is outside of a list of ${items.length} items`);
   }
+  spend((end - start) / itemsPerStep);
   return typedList(typeOf(list), items.slice(start, end));
 }
 

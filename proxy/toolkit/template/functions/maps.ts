@@ -38,8 +38,10 @@ export const mapFunctions: Functions = {
     );
   }),
   values: func(['map'], (map) => entriesOf(map).map(([, value]) => value)),
-  pick: variadic(['map'], 'string', (map, ...keys) => pick(map, (key) => keys.includes(key))),
-  omit: variadic(['map'], 'string', (map, ...keys) => pick(map, (key) => !keys.includes(key))),
+  pick: variadic(['map'], 'string', (map, ...keys) =>
+    dictOf(keys.filter((key) => hasMember(map, key)).map((key) => [key, map?.[key] ?? null])),
+  ),
+  omit: variadic(['map'], 'string', (map, ...keys) => dictOf(entriesOf(map).filter(([key]) => !keys.includes(key)))),
   dig: variadic([], 'any', dig),
   mergeObject: variadic([], 'map', (...maps) => maps.reduce((merged: Dict, map) => merge(merged, map, true), {})),
   merge: variadic(['map'], 'map', (target, ...maps) => mergeInto(target, maps, false)),
@@ -59,10 +61,10 @@ function entriesOf(map: Dict | null): [string, unknown][] {
   return entries;
 }
 
-function pick(map: Dict | null, wanted: (key: string) => boolean): Dict {
-  const picked: Dict = {};
-  for (const [key, value] of entriesOf(map)) if (wanted(key)) setMember(picked, key, value);
-  return picked;
+function dictOf(entries: readonly (readonly [string, unknown])[]): Dict {
+  const map: Dict = {};
+  for (const [key, value] of entries) setMember(map, key, value);
+  return map;
 }
 
 function dig(...args: unknown[]): unknown {
@@ -82,7 +84,12 @@ function dig(...args: unknown[]): unknown {
 
 function mergeInto(target: Dict | null, maps: readonly (Dict | null)[], overwrites: boolean): Dict {
   if (target === null) throw new Fault('the first map to merge is missing');
-  const merged = maps.reduce((all: Dict, map) => merge(all, map, overwrites), target);
+  // Only these members can change. Copying all would make a map that grows in a loop take quadratic time.
+  const keys = maps.flatMap((map) => Object.keys(map ?? {})).filter((key) => hasMember(target, key));
+  const merged = maps.reduce(
+    (all: Dict, map) => merge(all, map, overwrites),
+    dictOf(keys.map((key) => [key, target[key]])),
+  );
   for (const [key, value] of Object.entries(merged)) change(target, key, value);
   return target;
 }

@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { FilterBench } from '#test/support/harness/filter-run.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { PushBody } from '#test/support/harness/upstream-call.ts';
 import { dataBuilder } from '#proxy/filters/data-builder/filter.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 
@@ -24,6 +25,19 @@ function deliver(body: PushBody, text: string): void {
   body.push(text);
   body.end();
 }
+
+it('shares the parse of a body with the next template, unless a template has changed it', () => {
+  using parse = vi.spyOn(JSON, 'parse');
+  const text = JSON.stringify({ user: { name: 'ada' }, padding: 'x'.repeat(20_000) });
+  const response = { status: 200, reason: '', headers: new HeaderList(), body: new BufferBody(Buffer.from(text)) };
+  const output = (template: string): unknown =>
+    new FilterBench(dataBuilder, { dataKey: 'out', template }).send('/', {}, (ctx) => (ctx.response = response)).ctx
+      .data['out'];
+  const read = '{{ .resp.JSONBody.user.name }}';
+  expect([output(read), output(read)]).toEqual(['ada', 'ada']);
+  expect(parse.mock.calls.filter(([parsed]) => parsed === text)).toHaveLength(1);
+  expect([output(`{{ $_ := set .resp.JSONBody.user "name" "bob" }}${read}`), output(read)]).toEqual(['bob', 'ada']);
+});
 
 describe('a body that a template does not get to', () => {
   const templates = [
