@@ -1,9 +1,10 @@
 // Processes of the bench: pinned to a core, measured through /proc, and killed by their pid.
 
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { openSync, readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 export interface Running extends AsyncDisposable {
   readonly pid: number;
@@ -91,6 +92,19 @@ export function cpuNanos(pid: number): number {
 /** As `cpuMicros`, at a finer resolution. It misses threads that have ended. */
 export function preciseCpuMicros(pid: number): number {
   return familyOf(pid).reduce((sum, member) => sum + cpuNanos(member) / 1000, 0);
+}
+
+/** Sends requests from core 0 over 32 connections, and returns the CPU that the process takes for each, in microseconds. */
+export async function cpuPerRequest(
+  pid: number,
+  url: string,
+  { requests, statuses = '2xx', header }: { requests: number; statuses?: string; header?: string },
+): Promise<number> {
+  const before = preciseCpuMicros(pid);
+  const load = ['h2load', '--h1', '-c', '32', '-n', String(requests), ...(header === undefined ? [] : ['-H', header])];
+  const { stdout } = await promisify(execFile)('taskset', ['-c', '0', ...load, url]);
+  if (!stdout.includes(` ${requests} ${statuses}`)) throw new Error(`not all responses of ${url} were ${statuses}`);
+  return (preciseCpuMicros(pid) - before) / requests;
 }
 
 export function familyOf(pid: number): number[] {

@@ -1,17 +1,15 @@
 // The row `waiting-room`: the CPU of a waiting customer's request, beside that of a request which goes to a server. The
 // gateway has core 1, and the load, nginx and Valkey have core 0.
 
-import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { cli } from '#test/support/command.ts';
 import { manifest, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startValkey } from '#test/support/servers/valkey-server.ts';
 import { type Figure, median, ratioOf, type Settings, shown } from './figures.ts';
-import { cpuMicros, startPinned } from './processes.ts';
+import { cpuPerRequest, startPinned } from './processes.ts';
 
 export async function measureWaitingRoom({ dir, rounds, seconds }: Settings): Promise<Figure[]> {
   await using valkey = await startValkey();
@@ -46,23 +44,9 @@ export async function measureWaitingRoom({ dir, rounds, seconds }: Settings): Pr
   );
   for (let ahead = 0; ahead < 1000; ahead++) await ask(port, get('/room', 'a.test', `X-Customer: ${ahead}`));
 
-  const cost = async (target: string, statuses: string): Promise<number> => {
-    const [before, requests] = [cpuMicros(gateway.pid), 20_000 * seconds];
-    const load = [
-      'h2load',
-      '--h1',
-      '-c',
-      '32',
-      '-n',
-      String(requests),
-      '-H',
-      'x-customer: ada',
-      `http://127.0.0.1:${port}${target}`,
-    ];
-    const { stdout } = await promisify(execFile)('taskset', ['-c', '0', ...load]);
-    if (!stdout.includes(`${requests} ${statuses}`)) throw new Error(`not all responses of ${target} were ${statuses}`);
-    return (cpuMicros(gateway.pid) - before) / requests;
-  };
+  const load = { requests: 20_000 * seconds, header: 'x-customer: ada' };
+  const cost = (target: string, statuses: string): Promise<number> =>
+    cpuPerRequest(gateway.pid, `http://127.0.0.1:${port}${target}`, { ...load, statuses });
   const [waiting, proxied]: [number[], number[]] = [[], []];
   for (let round = -1; round < rounds; round++) {
     const costs = [await cost('/room', '4xx'), await cost('/plain', '2xx')] as const;

@@ -1,0 +1,3 @@
+module go-aggregator
+
+go 1.26.8
