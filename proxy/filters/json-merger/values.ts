@@ -42,21 +42,24 @@ export function compileShape({ unwrap, pick, omit = [], rename = {}, into }: Par
   };
 }
 
-function reshape(value: unknown, { inner }: Field, keepsAll: boolean): unknown {
-  if (value === null || (keepsAll && inner.size === 0)) return value;
-  if (Array.isArray(value)) return value.map((item) => reshape(item, { inner }, keepsAll));
+function reshape(value: unknown, outer: Field, keepsAll: boolean): unknown {
+  if (value === null || (keepsAll && outer.inner.size === 0)) return value;
+  if (Array.isArray(value)) return value.map((item) => reshape(item, outer, keepsAll));
   if (!isObject(value)) return keepsAll ? value : undefined;
-  const members = new Map<string, unknown>();
-  for (const [name, member] of Object.entries(value)) {
-    const field = inner.get(name);
+  let members: Record<string, unknown> = {};
+  for (const name in value) {
+    const field = outer.inner.get(name);
     const isKept = keepsAll || field?.isPicked === true;
     if (field?.isOmitted === true || (!isKept && field?.hasPicked !== true)) continue;
-    const shaped = field === undefined ? member : reshape(member, field, isKept);
+    const shaped = field === undefined ? value[name] : reshape(value[name], field, isKept);
     // A renamed field replaces one that already has the new name.
-    if (shaped !== undefined && (field?.name !== undefined || !members.has(name)))
-      members.set(field?.name ?? name, shaped);
+    if (shaped === undefined || (field?.name === undefined && Object.hasOwn(members, name))) continue;
+    const key = field?.name ?? name;
+    // An assignment to `__proto__` would set the prototype.
+    if (key === '__proto__') members = { ...members, [key]: shaped };
+    else members[key] = shaped;
   }
-  return Object.fromEntries(members);
+  return members;
 }
 
 /** Objects merge at all levels. Lists are joined at the level `joinAt`, and otherwise `later` wins. */
