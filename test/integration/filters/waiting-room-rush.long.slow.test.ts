@@ -28,7 +28,7 @@ it('admits exactly the first customers, in order and at the rate', { timeout: 60
     manifest(server('shop', port, [route('/', 'shop')]), pipeline('shop', filters)),
   );
   await fleet.startOperator();
-  const [doomed] = [await fleet.startProxy(0), await fleet.startProxy(1)];
+  const [doomed] = [await fleet.startProxy(1), await fleet.startProxy(2)];
   let ports = [port, port + portStep];
 
   let clock = 0;
@@ -66,7 +66,7 @@ it('admits exactly the first customers, in order and at the rate', { timeout: 60
     await expect.poll(() => admittedAt.size, { timeout: 300_000 }).toBeGreaterThan(places / 10);
     ports = [port + portStep];
     await fleet.stop(doomed, 'SIGKILL');
-    await fleet.startProxy(2);
+    await fleet.startProxy(3);
     ports = [port + portStep, port + 2 * portStep];
   };
   // The latest of the front ask first, so that only the queue can produce the order.
