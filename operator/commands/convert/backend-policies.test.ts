@@ -40,6 +40,8 @@ function poolsOf(documents: readonly Mapping[]): unknown[] {
         endpoints: '',
         routeBackend: '',
         tls: null,
+        // A policy with one attempt never retries.
+        retry: unit.content.retry?.attempts === 1 ? undefined : unit.content.retry,
       },
     ];
   });

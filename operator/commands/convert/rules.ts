@@ -210,7 +210,7 @@ export class RuleWriter {
     }
     const needs = needsOf(route);
     const variables = placeValues({ namespace, name }, backend, path);
-    const pipeline = pipelineOf(route, {
+    const pipeline = pipelineOf(withSingleAttempt(route), {
       pattern: needs.groups || route.rewriteTarget !== '' ? pattern : undefined,
       folder,
       isTarget: path === route.rewriteTarget || undefined,
@@ -256,6 +256,13 @@ export class RuleWriter {
     this.pipelineNames.set(text, metadata.name);
     return metadata.name;
   }
+}
+
+/** An Ingress switches retries off with an empty policy name, which in a Pipeline only means that there is no policy. */
+function withSingleAttempt(route: Readonly<Route>): Readonly<Route> {
+  if (route.pool.retryPolicy !== '') return route;
+  const policy = { name: 'no-retries', kind: 'Retry', maxAttempts: 1 } as const;
+  return { ...route, pool: { ...route.pool, retryPolicy: policy.name }, resilience: [...route.resilience, policy] };
 }
 
 function usesRegexps({ spec }: ReadIngress, host: string): boolean {

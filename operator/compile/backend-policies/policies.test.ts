@@ -195,7 +195,7 @@ describe('what a route, an Ingress or a pool states', () => {
   it.each([
     ['an annotation', true, nginx('proxy-next-upstream', 'off')],
     ['a rule', true, edgeRoute('r', { retry: { attempts: 0 } })],
-    ['an empty policy name in a pool', true, proxying({ retryPolicy: '' })],
+    ['an empty policy name in a pool', undefined, proxying({ retryPolicy: '' })],
     ['a pool without a policy', undefined, proxying()],
     [
       'an empty policy name in an export of Easegress',

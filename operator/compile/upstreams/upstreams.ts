@@ -23,7 +23,7 @@ import { endpointsCell } from './endpoints.ts';
 import type { Reader } from '../engine/graph.ts';
 import { healthOf } from './health-checks.ts';
 import { discovery } from '../hooks.ts';
-import { policiesOf } from './policies.ts';
+import { policiesOf, policyNamed } from './policies.ts';
 import type { PooledFilter } from './pooled-filter.ts';
 import { serviceNamed, spokenOf } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
@@ -278,8 +278,12 @@ function upstreamOf(
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.healthCheck`, fitted.warning));
   ineffective.push(...(fitted?.ineffective ?? []));
   const tls = around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values);
-  // An empty policy name switches retries off, except in Easegress's own form, whose exports have it for "not set".
-  const isRetryOff = pool.retryPolicy === '' && (filter.scope !== undefined || !filter.imported);
+  // Ingresses and routes, whose generated filters have a scope, switch retries off with an empty policy name. Templates
+  // often leave that name empty, so a pool that a user has written needs a policy with one attempt instead.
+  const isRetryOff =
+    filter.scope === undefined
+      ? policyNamed(filter.policies, 'Retry', pool.retryPolicy)?.maxAttempts === 1
+      : pool.retryPolicy === '';
   const content: UpstreamContent = {
     title: poolTitle(filter.name, use.role),
     servers,
