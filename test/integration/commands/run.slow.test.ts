@@ -60,7 +60,9 @@ describe('easegress run', () => {
         ),
       );
       const [objects = '', status = '', sessions = '', units = '', explain = ''] = pages;
-      expect(JSON.parse(objects)).toHaveLength(2);
+      expect(JSON.parse(objects)).toMatchObject([{ kind: 'CronProof' }, { kind: 'HTTPServer' }, { kind: 'Pipeline' }]);
+      // The key of cron calls.
+      expect(objects).not.toMatch(/[\da-f]{64}/);
       expect(status).toContain('Programmed');
       expect(JSON.parse(sessions)).toEqual([expect.objectContaining({ identity: 'proxy', phase: 'open' })]);
       expect(units).toContain('pipeline/default/hello');
