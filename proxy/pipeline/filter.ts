@@ -85,6 +85,8 @@ export interface FailedRequest extends Pick<RequestContext, 'upstreamOf'> {
 export interface UpstreamNote {
   /** Name of the unit. */
   readonly upstream: string;
+  /** The name under which the call is counted. Absent = `upstream`. */
+  readonly identity?: string | undefined;
   readonly title: string;
   /** Name of the pool's endpoints unit, if it has one. */
   readonly endpoints?: string | null | undefined;

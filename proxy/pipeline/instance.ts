@@ -54,6 +54,7 @@ export interface FlowNode {
 
 export interface PipelineParts {
   readonly name: string;
+  readonly identity?: string | undefined;
   readonly title: string;
   readonly nodes: readonly FlowNode[];
   readonly filters: readonly HeldFilter[];
@@ -84,6 +85,7 @@ export interface Retirement {
 
 export class PipelineInstance implements RunningFlow {
   readonly name: string;
+  readonly identity: string | undefined;
   readonly title: string;
   readonly data: Readonly<Record<string, unknown>>;
   readonly hash: string;
@@ -107,6 +109,7 @@ export class PipelineInstance implements RunningFlow {
 
   constructor(parts: PipelineParts) {
     this.name = parts.name;
+    this.identity = parts.identity;
     this.title = parts.title;
     this.data = parts.data;
     this.filters = parts.filters;
@@ -128,7 +131,7 @@ export class PipelineInstance implements RunningFlow {
     ctx.enterFlow(this);
     ctx.flowDone = done;
     ctx.steps = [];
-    const trace: PipelineTrace = { pipeline: this.title, unit: this.name, steps: ctx.steps };
+    const trace: PipelineTrace = { pipeline: this.title, unit: this.name, identity: this.identity, steps: ctx.steps };
     ctx.traces.push(trace);
     ctx.nodeStartedAt = this.now();
     if (ctx.trace?.mayBeKept === true) trace.startedAt = ctx.nodeStartedAt;
@@ -183,10 +186,11 @@ export class PipelineInstance implements RunningFlow {
 
   /** Another instance with the same filters, which counts its own requests. The caller must release() it once. */
   copy(): PipelineInstance {
-    const { name, title, nodes, data, now, hash, identifyingFilters, outlook, maxBodySize } = this;
+    const { name, identity, title, nodes, data, now, hash, identifyingFilters, outlook, maxBodySize } = this;
     const filters = this.filters.map((filter) => filter.retain());
     return new PipelineInstance({
       name,
+      identity,
       title,
       nodes,
       filters,

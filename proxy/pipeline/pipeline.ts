@@ -42,7 +42,7 @@ export function preparePipeline(
     const held = new Map(filters.map((filter) => [filter.name, filter]));
     checkOwnResults(flow, held);
     const data = Object.keys(content.data).length === 0 ? noData : deepFreeze(structuredClone(content.data));
-    const pipeline = { name: unit.name, title: content.title, data, now: deps.now };
+    const pipeline = { name: unit.name, identity: content.identity, title: content.title, data, now: deps.now };
     const steps = { createStep: deps.createStep, siblings: { readsClientBody: false }, ids: nodeIds(flow) };
     const specs = new Map(content.filters.map(({ name, spec }) => [name, spec]));
     const filterOf: FilterLookup = (name) => {

@@ -28,6 +28,8 @@ export interface PipelineTrace {
   readonly pipeline: string;
   /** Name of its unit. */
   readonly unit: string;
+  /** The name under which the pipeline is counted. Absent = `unit`. */
+  readonly identity?: string | undefined;
   readonly steps: TraceStep[];
   /** On the pipeline clock. Only set if the request's spans may be exported. */
   startedAt?: number;

@@ -1,6 +1,7 @@
 // A compiled rule. It depends only on its own unit and does not know its owner or position, so it can be rebuilt on its
 // own.
 
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import { routeKeyOf } from '#proxy/common/contract/reports/host-traffic.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import { anchoredLiteral, type Regexp, compile } from '#proxy/common/primitives/text/regexp.ts';
@@ -96,6 +97,8 @@ const noHosts: readonly CompiledHost[] = [];
 
 export class CompiledRule<T = unknown> {
   readonly name: string;
+  /** The name under which the rule is counted in metrics. */
+  readonly identity: string;
   /** Claimed hosts. A rule without hosts claims all of them; an unreadable rule may claim none. */
   readonly hosts: readonly CompiledHost[];
   /** Identical for rules with the same hosts. */
@@ -112,6 +115,7 @@ export class CompiledRule<T = unknown> {
   constructor(
     name: string,
     parts: {
+      identity?: string;
       hosts: readonly CompiledHost[];
       exceptHosts?: readonly CompiledHost[] | undefined;
       listenerFilters?: string | undefined;
@@ -121,6 +125,7 @@ export class CompiledRule<T = unknown> {
     openPattern = '',
   ) {
     this.name = name;
+    this.identity = parts.identity ?? name;
     this.hosts = parts.hosts;
     this.hostsKey = parts.hosts
       .map((host) => host.key)
@@ -152,6 +157,7 @@ export function compileRule<T = unknown>(
   }
   const hosts = content.hosts.map((host, i) => buildAt(name, `hosts[${i}].value`, () => compileHost(host)));
   const rule = new CompiledRule<T>(name, {
+    identity: identityOf({ name, content }),
     hosts: hosts.length === 0 ? [anyHost] : hosts,
     exceptHosts: content.exceptHosts?.map((host, i) =>
       buildAt(name, `exceptHosts[${i}].value`, () => compileHost(host)),
@@ -175,7 +181,7 @@ export function closedRule<T = unknown>(name: string, content: RuleContent): Com
     }
   }
   const paths = [compilePath<T>(name, openPath, 0, unusedSlot)];
-  return new CompiledRule<T>(name, { hosts, ipFilter: null, paths }, '/*');
+  return new CompiledRule<T>(name, { identity: identityOf({ name, content }), hosts, ipFilter: null, paths }, '/*');
 }
 
 function unusedSlot(): never {

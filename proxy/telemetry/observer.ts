@@ -33,14 +33,14 @@ export function createObserver(
 function countAll(record: RequestRecord, series: SeriesPages): void {
   count(series.handle(record.listener), record);
   if (record.owner !== '') count(series.handle(record.owner), record);
-  if (record.rule !== '') count(series.handle(record.rule), record);
+  if (record.rule !== '') count(series.handle(record.ruleIdentity ?? record.rule), record);
   if (record.durationMs > slowMs) countLongStream(record, series);
-  if (record.pipeline !== '') count(series.handle(record.pipeline), record);
+  if (record.pipeline !== '') count(series.handle(record.pipelineIdentity ?? record.pipeline), record);
   if (record.isSampled) keepExemplars(record, series);
   if (record.error !== null) countError(series.errors, record.error);
   const answering = answeringCall(record);
   for (const note of record.upstreams) {
-    const upstream = series.handle(note.upstream);
+    const upstream = series.handle(note.identity ?? note.upstream);
     if (note.error !== null) countFailure(upstream, note.error);
     const hasAnswered = note === answering;
     count(upstream, {
@@ -52,8 +52,11 @@ function countAll(record: RequestRecord, series: SeriesPages): void {
   }
 }
 
-function countLongStream({ rule, status, responseHeaders }: RequestRecord, series: SeriesPages): void {
+function countLongStream(
+  { rule, ruleIdentity = rule, status, responseHeaders }: RequestRecord,
+  series: SeriesPages,
+): void {
   const isStream = status === 101 || (responseHeaders !== null && isEventStream(responseHeaders));
   // Routes count no failures, so their first counter has that cell.
-  if (isStream && rule !== '') addToCell(series.handle(rule), cell.failure);
+  if (isStream && rule !== '') addToCell(series.handle(ruleIdentity), cell.failure);
 }

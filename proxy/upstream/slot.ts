@@ -39,6 +39,10 @@ export class UpstreamSlot implements Upstream {
     this.name = name;
   }
 
+  get identity(): string | undefined {
+    return this.current?.identity;
+  }
+
   get title(): string {
     return this.current?.title ?? this.name;
   }
@@ -97,7 +101,7 @@ export class UpstreamSlot implements Upstream {
   movedToStandby(cause: ProxyError): void {
     const { current } = this;
     if (current === null) return;
-    current.deps.common?.count?.(this.name, 'standby');
+    current.deps.common?.count?.(current.identity, 'standby');
     if (hasReadyServer(current)) this.lastMove = { at: current.now(), cause };
   }
 

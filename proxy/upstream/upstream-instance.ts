@@ -3,6 +3,7 @@
 // place. The next version takes over the pools of endpoints that remain. The other pools close when their last user is
 // disposed of, after their calls have finished.
 
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -67,6 +68,7 @@ export function createUpstream(
 
 export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   readonly name: string;
+  readonly identity: string;
   readonly title: string;
   readonly headLimits: ParserLimits;
   readonly namespace: string;
@@ -110,6 +112,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   constructor(name: string, content: UpstreamContent, deps: UpstreamDeps, namespace: string) {
     this.name = name;
     this.namespace = namespace;
+    this.identity = identityOf({ name, content });
     this.title = content.title;
     this.content = content;
     this.deps = deps;

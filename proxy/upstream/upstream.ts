@@ -116,6 +116,8 @@ export interface UpstreamCall {
  */
 export interface PoolHandle {
   readonly name: string;
+  /** The name under which the pool is counted. Absent = `name`. */
+  readonly identity?: string | undefined;
   readonly title: string;
   /** Name of the unit with the endpoints of its Service or registry, if any. */
   readonly endpointsUnit?: string | null;

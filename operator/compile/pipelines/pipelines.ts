@@ -7,12 +7,12 @@ import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { addAll, evictOldest } from '#proxy/common/primitives/collections.ts';
-import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
+import { backendPoolFilter, filterSchemas } from '#proxy/filters/schemas.ts';
 import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { generatedPrefix, poolPipelineName, unitName } from '#proxy/common/contract/units/names.ts';
+import { generatedPrefix, unitName } from '#proxy/common/contract/units/names.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { ownPathsFor } from './own-paths.ts';
@@ -42,7 +42,7 @@ import { rejectedByProxies, valuesIn } from './values.ts';
 /** State of a pipeline for objects that refer to it. It does not change with the content of the pipeline. */
 export type PipelineState = 'missing' | 'refused' | 'sound';
 
-interface PipelineOutput extends Output {
+export interface PipelineOutput extends Output {
   readonly sound: boolean;
 }
 
@@ -149,37 +149,7 @@ export const globalFilterStateCell: CellKind<GlobalFilterState> = {
 };
 
 // A `backendPool` is defined as a pipeline with one filter of this kind.
-const poolFilter = { name: 'proxy', kind: backendPoolFilter.kind } as const;
-
-/** The pipeline of the `backendPool` at `path`. `place`: `<ruleIndex>-<pathIndex>`. */
-export function poolPipeline(
-  read: Reader,
-  pool: Pool,
-  from: { readonly source: Source; readonly imported: boolean; readonly place: string; readonly path: string },
-): PipelineOutput & { readonly name: string } {
-  const { namespace, name: server } = from.source.origin;
-  const name = poolPipelineName(server, from.place);
-  const entry: FilterEntry = {
-    name: poolFilter.name,
-    kind: poolFilter.kind,
-    filterRef: null,
-    spec: backendPoolFilter.spec.parse({ pools: [pool] }),
-  };
-  const compiled = compilePipeline(read, {
-    spec: pipelineOf(entry),
-    key: `${namespace}/${name}`,
-    title: titleOf(namespace, name),
-    source: from.source,
-    imported: from.imported,
-    path: from.path,
-  });
-  // Findings refer to the pool of the generated filter; convert their paths to `backendPool`.
-  const inside = `${from.path}.filters[0].pools[0]`;
-  const diagnostics = compiled.diagnostics.map((found) =>
-    found.path.startsWith(inside) ? { ...found, path: `${from.path}${found.path.slice(inside.length)}` } : found,
-  );
-  return { ...compiled, diagnostics, name: unitName('pipeline', namespace, name) };
-}
+export const poolFilter = { name: 'proxy', kind: backendPoolFilter.kind } as const;
 
 export function pipelineOf(entry: FilterEntry): PipelineSpec {
   return { flow: [], filters: [entry], resilience: [], data: {}, refused: false };
@@ -243,7 +213,7 @@ export function servicePipeline(
 export const placeholderService = { name: 'any', port: 1 };
 
 /** Name in logs and metrics. As in Easegress, names in namespace `default` have no prefix. */
-function titleOf(namespace: string, name: string): string {
+export function titleOf(namespace: string, name: string): string {
   return namespace === 'default' ? name : `${namespace}/${name}`;
 }
 
@@ -251,6 +221,8 @@ interface PipelineInput {
   readonly spec: PipelineSpec;
   /** `namespace/name`, with the side for a GlobalFilter. */
   readonly key: string;
+  /** Replaces `key` in statistics, for a pipeline whose key has a position. */
+  readonly identity?: string;
   readonly title: string;
   readonly source: Source;
   readonly imported: boolean;
@@ -360,6 +332,7 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
     return { ...nothing, diagnostics };
   }
   const content: PipelineContent = { title: input.title, flow: nodes, filters, data: spec.data };
+  if (input.identity !== undefined) content.identity = unitName('pipeline', input.identity);
   const pipeline = emit('pipeline', unitName('pipeline', input.key), content, sources);
   const { filterOrigins } = input;
   const made = [filterOrigins === undefined ? pipeline : { ...pipeline, filterOrigins }, ...units];
@@ -392,6 +365,7 @@ function compileFilter(
     spec: resolved.spec ?? filter.spec,
     values,
     pipeline: input.key,
+    pipelineIdentity: input.identity,
     policies,
     sources: filter.from === null ? [source] : [source, filter.from],
     imported: filter.imported,

@@ -17,6 +17,7 @@ import { emit, emitOver, type Output, sameOutput, type Source } from '../engine/
 import { fleetInput } from '../listeners/fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { backendNamed, type AutoCertRequest, autoCertificates } from '../hooks.ts';
+import { pathIdentities, ruleIdentities } from '../identities.ts';
 import { hostsOf } from './host-matches.ts';
 import { hostConflicts, ownsAny, precedenceOf } from './hosts.ts';
 import { objects, type Parsed } from '../engine/inputs.ts';
@@ -28,8 +29,8 @@ import {
   pipelineCell,
   pipelineStateCell,
   type PipelineState,
-  poolPipeline,
 } from '../pipelines/pipelines.ts';
+import { poolPipeline } from '../pipelines/pool-pipeline.ts';
 import { hasErrors, notFound } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
 import { routeWarnings } from './route-warnings.ts';
@@ -113,16 +114,19 @@ function compileServer(
   const units: CompiledUnit[] = [];
   const rules: CompiledUnit[] = [];
   const outer = [global.state?.before ?? null];
+  const identities = { rules: ruleIdentities(spec.rules), paths: pathIdentities(spec.rules) };
   for (const rule of spec.rules) {
     const configured =
       openContent(read, server, rule, global.open) ??
-      validatedContent(read, server, rule, { open: global.open, units, diagnostics });
+      validatedContent(read, server, rule, { open: global.open, identities: identities.paths, units, diagnostics });
     const paths = configured.paths.map((path, index) => {
       const place = { object: source.origin, path: `spec.rules[${rule.index}].paths[${rule.paths[index]?.index}]` };
       const guarded = closedToStrangers(read, path, { outer, place, found: diagnostics });
       return withTenantsFormat(read, source.origin, guarded);
     });
     const content = { ...configured, paths, hosts: lost === null ? configured.hosts : [...lost.left(rule)] };
+    const identity = identities.rules.get(rule);
+    if (identity !== undefined) content.identity = unitName('rule', owner, identity);
     // A rule without hosts would match all of them.
     if (lost !== null && content.hosts.length === 0) continue;
     const name = unitName('rule', owner, rule.index);
@@ -184,6 +188,7 @@ function autoCertRequest(source: Source, rules: readonly CompiledUnit[]): AutoCe
 interface ValidationContext {
   /** The server has no GlobalFilter, or a valid one. */
   readonly open: boolean;
+  readonly identities: ReadonlyMap<PathSpec, string>;
   /** Collect the results. */
   readonly units: CompiledUnit[];
   readonly diagnostics: Diagnostic[];
@@ -192,7 +197,8 @@ interface ValidationContext {
 function validatedContent(read: Reader, server: Server, rule: RuleSpec, validation: ValidationContext): RuleContent {
   return ruleContent(rule, (path) => {
     const at = `spec.rules[${rule.index}].paths[${path.index}]`;
-    const backend = backendOf(read, server, path, { at, place: `${rule.index}-${path.index}` });
+    const identity = validation.identities.get(path) ?? '';
+    const backend = backendOf(read, server, path, { at, identity, place: `${rule.index}-${path.index}` });
     validation.diagnostics.push(...backend.diagnostics);
     // Without the GlobalFilter that should run first, the pipeline must not run either.
     if (!validation.open || backend.pipeline === null) return null;
@@ -251,12 +257,12 @@ function backendOf(
   read: Reader,
   { source, imported, closed: serverClosed }: Server,
   path: PathSpec,
-  { at, place }: { readonly at: string; readonly place: string },
+  { at, place, identity }: Readonly<Record<'at' | 'place' | 'identity', string>>,
 ): Backend {
   const closed: Backend = { pipeline: null, units: [], diagnostics: [] };
   if (path.refused || serverClosed) return closed;
   if (path.backendPool !== undefined) {
-    const made = poolPipeline(read, path.backendPool, { source, imported, place, path: `${at}.backendPool` });
+    const made = poolPipeline(read, path.backendPool, { source, imported, place, identity, path: `${at}.backendPool` });
     return { ...made, pipeline: made.sound ? made.name : null };
   }
   for (const field of ['meshService', 'mqttProxy'] as const) {

@@ -20,6 +20,8 @@ export interface PooledFilter {
   readonly scope?: BackendScope | undefined;
   /** `namespace/pipeline`, the prefix of the unit names. */
   readonly pipeline: string;
+  /** Replaces `pipeline` in the identities of the pools. */
+  readonly pipelineIdentity?: string | undefined;
   readonly policies: readonly ResiliencePolicy[];
   readonly sources: readonly [Source, ...Source[]];
   /** Written in Easegress's own format, which needs `mtls` to verify addresses and servers in the cluster. */

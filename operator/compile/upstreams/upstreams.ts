@@ -1,6 +1,7 @@
 // Upstream units: the pools of a filter, which are removed from its spec so that a change of servers does not rebuild the
 // filter. The schema of the filter says which fields are pools. `takenFromFilter` lists fields that apply to all of them.
 
+import { isMovablePool } from '#proxy/common/contract/units/identity.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, UpstreamContent } from '#proxy/common/contract/units/units.ts';
@@ -19,6 +20,7 @@ import { type FittedBackend, fitToBackend } from '../backend-policies/fit.ts';
 import { balancingOf, hashKeysWithoutPolicy, inheritsHashKey, type Warn } from './balancing.ts';
 import { clusterNamesOf, isNameOutsideCluster } from './cluster-names.ts';
 import { emit } from '../engine/emit.ts';
+import { candidateIdentities } from '../identities.ts';
 import { endpointsCell } from './endpoints.ts';
 import type { Reader } from '../engine/graph.ts';
 import { healthOf } from './health-checks.ts';
@@ -88,6 +90,7 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
   const diagnostics: Diagnostic[] = [];
   const uses = schema.pools(spec);
   let rest = restOf(spec, uses);
+  const candidates = candidateIdentities(uses);
   for (const use of uses) {
     const name = unitName('upstream', filter.pipeline, filter.name, use.id ?? use.path);
     const applied = backendPoliciesOf(read, filter, use);
@@ -97,14 +100,28 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
     const isEmpty = content.endpoints === null && content.servers.length === 0;
     const standby = isEmpty ? { found: [] } : standbyPoolOf(read, filter, use, applied);
     const hasStandby = 'use' in standby;
-    const made = emit('upstream', name, hasStandby ? { ...content, hasStandby } : content, filter.sources);
+    const role = filter.pipelineIdentity === undefined ? candidates.get(use) : 'main';
+    const identity =
+      role === undefined || !isMovablePool(name)
+        ? undefined
+        : unitName('upstream', filter.pipelineIdentity ?? filter.pipeline, filter.name, role);
+    const made = emit(
+      'upstream',
+      name,
+      { ...content, ...(hasStandby && { hasStandby }), ...(identity && { identity }) },
+      filter.sources,
+    );
     units.push(
       applied === null ? made : withPolicyNote(made, applied, hasStandby ? ineffective : [...ineffective, 'standby']),
     );
     upstreams[use.path] = name;
     if (hasStandby) {
       upstreams[standbyOf(use.path)] = standbyOf(name);
-      const compiled = compileStandby(read, standbyOf(name), standby);
+      const compiled = compileStandby(
+        read,
+        { name: standbyOf(name), identity: identity && standbyOf(identity) },
+        standby,
+      );
       units.push(compiled.unit);
       const isWarned = found.some(isAboutVerification);
       diagnostics.push(...compiled.found.filter((one) => !(isWarned && isAboutVerification(one))));
@@ -116,13 +133,17 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
 }
 
 /** Compiles a standby's unit. Findings that are not about its servers are dropped, because its pool reports them. */
-function compileStandby(read: Reader, name: string, { filter, use, policy }: StandbyPool) {
+function compileStandby(
+  read: Reader,
+  { name, identity }: { readonly name: string; readonly identity: string | undefined },
+  { filter, use, policy }: StandbyPool,
+) {
   const applied = backendPoliciesOf(read, filter, use);
   // The last source decides which namespace's Services the pool may use.
   const sources: PooledFilter['sources'] = policy === undefined ? filter.sources : [...filter.sources, policy];
   const { content, found, ineffective } = upstreamOf(read, { ...filter, sources }, use, applied);
   const { sticky: _sticky, sessionHeader: _header, ...withoutSessions } = content;
-  const made = emit('upstream', name, withoutSessions, filter.sources);
+  const made = emit('upstream', name, { ...withoutSessions, ...(identity && { identity }) }, filter.sources);
   const unused = [...ineffective, 'standby', 'loadBalance.stickySession', 'compression', 'bufferRequests'];
   const place = `${filter.place.path}.${use.path}`;
   const isAboutServers = ({ path }: Diagnostic): boolean =>

@@ -47,7 +47,9 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
   const upstreams = upstreamsOf(content, place);
   const text = specTexts.shared(textOf(content));
   const former = deps.previous?.filters.find(({ name }) => name === content.name);
-  if (former?.matches(content.kind, text, upstreams) === true) return former.retain();
+  // A built filter counts its events under the identity of its pipeline.
+  const hasMoved = deps.previous?.identity !== unit.content.identity;
+  if (!hasMoved && former?.matches(content.kind, text, upstreams) === true) return former.retain();
   const prebuilt = deps.prebuilt?.find(({ name }) => name === content.name);
   if (prebuilt?.matches(content.kind, text, upstreams) === true) return prebuilt.retain();
 

@@ -140,7 +140,8 @@ export class BuiltScope implements FilterScope {
     this.kind = kind;
     this.directory = consumers === undefined ? undefined : deps.consumers?.(consumers);
     this.deps = deps;
-    this.countEvent = events.length === 0 ? undefined : deps.counter?.(eventSeries(unit.name, name, kind));
+    this.countEvent =
+      events.length === 0 ? undefined : deps.counter?.(eventSeries(unit.content.identity ?? unit.name, name, kind));
   }
 
   hasUpstream(path: string): boolean {
@@ -270,7 +271,7 @@ export class BuiltScope implements FilterScope {
     if (this.lease.hasEnded) return () => {};
     const cell = cellOf(event, (key, slots) => this.shared(key, slots), this.events.length);
     if (cell === null) return null;
-    // Must match eventSeries().
+    // Must match eventSeries(). Filters that name their own events are never in a pipeline that has an identity.
     const series = `events/${this.id}/${this.kind}`;
     const count = this.countEvent ?? this.deps?.counter?.(series);
     if (count !== undefined) this.nameEvent?.(series, cell, event);

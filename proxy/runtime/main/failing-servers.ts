@@ -14,7 +14,8 @@ const leastFailures = 3;
 const leastShare = 0.05;
 
 interface History {
-  readonly upstream: string;
+  upstream: string;
+  readonly identity: string;
   readonly endpoint: string;
   buckets: { readonly since: number; failed: number; requests: number }[];
   reason: string;
@@ -32,14 +33,23 @@ export class FailingServers {
 
   add(failures: readonly ServerFailures[], now: number): void {
     this.expire(now);
-    for (const { upstream, endpoint, failed, requests, reason } of failures) {
-      const key = `${upstream} ${endpoint}`;
+    for (const { upstream, identity = upstream, endpoint, failed, requests, reason } of failures) {
+      const key = `${identity} ${endpoint}`;
       let history = this.histories.get(key);
       if (history === undefined) {
         if (failed === 0 || this.histories.size === maxFailingServers) continue;
-        history = { upstream, endpoint, buckets: [], reason, failedAt: now, logThrottle: new Throttle(windowMs) };
+        history = {
+          upstream,
+          identity,
+          endpoint,
+          buckets: [],
+          reason,
+          failedAt: now,
+          logThrottle: new Throttle(windowMs),
+        };
         this.histories.set(key, history);
       }
+      history.upstream = upstream;
       const bucket = history.buckets.at(-1);
       if (bucket === undefined || now - bucket.since >= bucketMs)
         history.buckets.push({ since: now, failed, requests });
@@ -70,7 +80,7 @@ export class FailingServers {
   private warn(history: History, now: number): void {
     const counts = countsIfFailing(history);
     if (counts === null || !history.logThrottle.allows(now)) return;
-    const { upstream: name, endpoint, reason } = history;
+    const { identity: name, endpoint, reason } = history;
     const upstream = labelOf({ kind: 'upstream', name });
     if (endpoint === '') this.log.warn({ upstream, reason, failed: counts.failed }, 'pool is failing');
     else this.log.warn({ upstream, endpoint, reason, ...counts }, 'server is failing');

@@ -1,6 +1,7 @@
 // Prepares a change in the main thread before the data threads see it: determines where its listeners bind, resolves
 // its names, and assigns counter slots to its units.
 
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import { inTurns } from '#proxy/common/primitives/collections.ts';
 import type { Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
@@ -82,7 +83,8 @@ export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Up
   // Namespaces take turns, so that a new proxy has metrics for the small ones even if a large one exceeds --max-series.
   const byNamespace = inTurns(offeredUnits(), ({ origins }) => origins[0]?.namespace ?? '');
   forEachOffered((unit) => {
-    const family = familyOf(unit);
+    // Identities can pass from one unit to another, so `events` keeps track of their slots.
+    const family = identityOf(unit) === unit.name ? familyOf(unit) : null;
     const slot = family === null ? null : deps.series.assign(unit.name, family, labelOf(unit));
     if (slot !== null) series[unit.name] = slot;
     Object.assign(series, deps.events.assign([unit]));

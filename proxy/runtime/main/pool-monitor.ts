@@ -6,7 +6,7 @@ import type { LiveChange, WireUnit } from '#proxy/common/contract/messages.ts';
 import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { isRejection, readUnit } from '#proxy/runtime/worker/read-unit.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
+import { identityLabelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import type { ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
@@ -30,7 +30,7 @@ interface MonitorDeps {
 export interface MonitoredPool {
   readonly name: string;
   /** Name in logs and metrics. */
-  readonly label: string;
+  label: string;
   readonly namespace: string;
   content: UpstreamContent;
   check: SharedCheck | null;
@@ -40,6 +40,8 @@ export interface MonitoredPool {
   /** By endpoint. */
   readonly ejected: Map<string, { readonly until: number; readonly reason: string }>;
   ejections: number;
+  /** The refusals in `concurrency` that belong to the pools which had this name before. */
+  formerRefusals: number;
 }
 
 interface SharedCheck {
@@ -119,7 +121,7 @@ export class PoolMonitor implements Disposable {
   }
 
   private set(name: string, content: UpstreamContent, namespace: string): void {
-    const label = labelOf({ kind: 'upstream', name });
+    const label = identityLabelOf({ kind: 'upstream', name, content });
     const pool: MonitoredPool = this.pools.get(name) ?? {
       name,
       label,
@@ -130,11 +132,13 @@ export class PoolMonitor implements Disposable {
       concurrency: null,
       ejected: new Map(),
       ejections: 0,
+      formerRefusals: 0,
     };
     this.pools.set(name, pool);
     pool.content = content;
     pool.concurrency?.dispose();
     pool.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, content, this.deps.arena);
+    if (pool.label !== label) restartCounts(pool, label);
     if (content.outliers === undefined) pool.ejected.clear();
     if (content.health === undefined) this.stopChecks(pool);
   }
@@ -254,6 +258,14 @@ export class PoolMonitor implements Disposable {
   private expire({ ejected }: MonitoredPool): void {
     for (const [endpoint, { until }] of ejected) if (until <= this.deps.upstream.now()) ejected.delete(endpoint);
   }
+}
+
+/** Another pool has moved to this name, and must not continue the counts of the previous one. */
+function restartCounts(pool: MonitoredPool, label: string): void {
+  pool.label = label;
+  pool.ejections = 0;
+  pool.formerRefusals = pool.concurrency?.refused ?? 0;
+  for (const result of results) pool.resultOffsets[result] = 0 - (pool.check?.checker.results[result] ?? 0);
 }
 
 /** Looks at the raw content, so that other upstreams are not parsed. */

@@ -26,9 +26,9 @@ export class RepairedResponses {
   }
 
   add(reports: readonly ServerFailures[], now: number): void {
-    for (const { upstream, endpoint, repaired } of reports) {
+    for (const { upstream, identity = upstream, endpoint, repaired } of reports) {
       if (repaired === undefined) continue;
-      const labels = { upstream: labelOf({ kind: 'upstream', name: upstream }), endpoint };
+      const labels = { upstream: labelOf({ kind: 'upstream', name: identity }), endpoint };
       const key = `${labels.upstream} ${endpoint}`;
       const server = this.servers.get(key) ?? { labels, count: 0, repairedAt: now, logThrottle: new Throttle(hourMs) };
       this.servers.set(key, server);

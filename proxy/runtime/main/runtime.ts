@@ -404,6 +404,7 @@ class MainRuntime implements Runtime {
       this.events.settle(upserts, removes);
       this.pools.apply({ upserts, removes });
     });
+    this.events.removeUnused();
     for (const unit of accepted) this.logListening(unit);
     for (const name of removes) {
       this.deps.series.remove(name);

@@ -49,6 +49,8 @@ export function recordOf(run: FinishedRequest, sent: Outcome): RequestRecord {
     path: route.path,
     pipeline: stages.mainName,
     pipelineTitle: stages.mainTitle,
+    ruleIdentity: route.ruleIdentity,
+    pipelineIdentity: stages.mainIdentity,
     accessLogFormat: route.ownerPolicy?.accessLogFormat ?? '',
     ownerLog: route.ownerPolicy?.accessLog,
     pathLog: route.path?.accessLog,

@@ -18,6 +18,7 @@ export class RequestRoute {
   /** The names of the matched owner unit and rule unit. Both are empty until the request has been routed. */
   owner = '';
   rule = '';
+  ruleIdentity = '';
   ownerPolicy: OwnerPolicy | null = null;
   path: CompiledPath<PipelineInstance> | null = null;
   /** If no rule matches a gRPC call, the call gets NOT_FOUND instead of UNIMPLEMENTED. */
@@ -41,6 +42,7 @@ export class RequestRoute {
     const { owner, rule } = match;
     this.owner = owner?.name ?? '';
     this.rule = rule?.name ?? '';
+    this.ruleIdentity = rule?.identity ?? '';
     this.ownerPolicy = owner?.content ?? null;
     this.path = match.path;
     this.captures = match.captures;

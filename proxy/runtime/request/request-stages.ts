@@ -54,8 +54,9 @@ export class RequestStages {
   listenerFilters: ListenerFilters | null = null;
   /** Null unless the request holds the pipelines of a route. */
   plan: Plan | null = null;
-  /** The name and the title of the main pipeline, which the record still needs after release(). */
+  /** The name, the identity and the title of the main pipeline, which the record still needs after release(). */
   mainName = '';
+  mainIdentity: string | undefined = undefined;
   mainTitle = '';
   /** Null before the first stage, and once the response is decided. */
   private cursor: StageCursor<PipelineInstance> | null = null;
@@ -73,6 +74,7 @@ export class RequestStages {
   hold(plan: Plan): boolean {
     if (plan.main === null) return false;
     this.mainName = plan.main.name;
+    this.mainIdentity = plan.main.identity;
     this.mainTitle = plan.main.title;
     if (!retainAll(plan.stages)) return false;
     this.plan = plan;

@@ -196,7 +196,9 @@ class ThreadPlane implements ServingPlane {
       change.mark(name);
       staged.commit();
     }
-    this.references.add(change.units.filter(({ name }) => !rejected.has(name)));
+    const accepted = change.units.filter(({ name }) => !rejected.has(name));
+    for (const part of this.parts) part.committed?.(accepted);
+    this.references.add(accepted);
     for (const unit of change.units) if (rejected.has(unit.name)) this.references.discard(unit);
     for (const name of removes) this.references.remove(name, () => this.remove(name));
     this.consumers.removeAll(removes, () => [...this.pipelines.retired].some(({ identifies }) => identifies));

@@ -51,6 +51,8 @@ export interface Backends {
 export interface ThreadPart {
   /** Builds a unit next to the running one. Returns null if the kind does not belong to this feature. */
   prepare?(unit: AnyUnit): Promise<Staged> | null;
+  /** Called with the units that a change has added or replaced, before its removals. */
+  committed?(units: readonly AnyUnit[]): void;
   /** Called for every removed unit, even if it does not belong to this feature. */
   remove?(name: string): void;
   /** Called with the previous and the new versions of the rules that a change has removed, replaced or added. */

@@ -127,7 +127,14 @@ export function assemblePlane(
   const plane = createDataPlane({
     log,
     series,
-    features: [...features, () => ({ remove: figures.noteDeleted, rulesChanged: figures.rulesChanged })],
+    features: [
+      ...features,
+      () => ({
+        committed: (units) => figures.identities.update(units),
+        remove: (unit) => figures.identities.remove(unit),
+        rulesChanged: figures.rulesChanged,
+      }),
+    ],
     stateDir: start.stateDir,
     group: { id: start.groupId ?? '', count: start.count ?? 1 },
     upstream: {
@@ -157,7 +164,11 @@ export function assemblePlane(
       thread: start.index,
       threads: start.count ?? 1,
       onEjected: (upstream, ejection) => answer({ type: 'ejected', upstream, ejection }),
-      onFailures: (failures) => answer({ type: 'failures', failures }),
+      onFailures: (failures) =>
+        answer({
+          type: 'failures',
+          failures: failures.map((one) => Object.assign(one, { identity: figures.identities.of(one.upstream) })),
+        }),
       onStalled: () => addToCell(series.thread, threadCell.stalledAnswers),
     },
     loadFilters,

@@ -174,18 +174,18 @@ export class Upstreams {
 
   private setRate(slot: UpstreamSlot, rate: UpstreamContent['rate']): void {
     const former = slot.rate;
-    slot.rate = rate === undefined ? null : this.createRate(slot.name, rate);
+    slot.rate = rate === undefined ? null : this.createRate(slot, rate);
     // Disposed of last, so that an unchanged limit keeps its count.
     former?.dispose();
   }
 
-  private createRate(name: string, rate: NonNullable<UpstreamContent['rate']>): PoolRate {
+  private createRate({ name, identity = name }: UpstreamSlot, rate: NonNullable<UpstreamContent['rate']>): PoolRate {
     const { deps } = this;
     return new PoolRate(name, rate, {
       now: () => (deps.common ?? deps).now(),
       timer: (ms, run) => deps.timer(ms, run),
       sharedByAll: deps.common?.counters ?? ((_, slots) => privateCounters(slots)),
-      count: (event) => deps.common?.count?.(name, `rate_limit_${event}`),
+      count: (event) => deps.common?.count?.(identity, `rate_limit_${event}`),
     });
   }
 

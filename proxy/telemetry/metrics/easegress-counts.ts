@@ -32,7 +32,7 @@ function countRequest(record: RequestRecord, series: SeriesPages): void {
   observe(route, easegressHistograms.milliseconds, record.durationMs);
   observeSizes(route, record);
   for (const note of record.upstreams) {
-    const pool = series.handle(easegressSeries(note.upstream));
+    const pool = series.handle(easegressSeries(note.identity ?? note.upstream));
     countStatus(pool, note.status);
     if (note === answeringCall(record)) observeSizes(pool, record);
   }

@@ -9,8 +9,8 @@ export function keepExemplars(record: RequestRecord, series: SeriesPages): void 
   const exemplar = { traceId, seconds: record.durationMs / 1000, time };
   series.exemplar(record.listener, exemplar);
   series.exemplar(record.owner, exemplar);
-  series.exemplar(record.rule, exemplar);
-  series.exemplar(record.pipeline, exemplar);
-  for (const { upstream, durationMs } of record.upstreams)
-    series.exemplar(upstream, { traceId, seconds: durationMs / 1000, time });
+  series.exemplar(record.ruleIdentity ?? record.rule, exemplar);
+  series.exemplar(record.pipelineIdentity ?? record.pipeline, exemplar);
+  for (const { upstream, identity = upstream, durationMs } of record.upstreams)
+    series.exemplar(identity, { traceId, seconds: durationMs / 1000, time });
 }

@@ -28,6 +28,9 @@ export interface RequestRecord {
   /** The pipeline's unit name and display name; `` when none ran. */
   pipeline: string;
   pipelineTitle: string;
+  /** The names under which the rule and the pipeline are counted. Absent = the names of their units. */
+  ruleIdentity?: string | undefined;
+  pipelineIdentity?: string | undefined;
   /** The owner's format; `` = the default. */
   accessLogFormat: string;
   ownerLog?: AccessLogContent | undefined;

@@ -1,5 +1,6 @@
 // Decides which units are counted, and under which names they appear in the metrics.
 
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import type { SeriesFamily } from '#proxy/common/process/metrics/series-text.ts';
 import { keyOfUnit, kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
@@ -53,6 +54,11 @@ interface KindAndName {
 /** null for units that are not counted. */
 export function familyOf(unit: KindAndName): SeriesFamily | null {
   return Object.hasOwn(families, unit.kind) ? families[unit.kind as keyof typeof families] : null;
+}
+
+/** The label of a unit's own series, which stays when the unit moves in a list. */
+export function identityLabelOf(unit: KindAndName & { readonly content: unknown }): string {
+  return labelOf({ kind: unit.kind, name: identityOf(unit) });
 }
 
 /** The unit's name without its kind, which the family already implies. */

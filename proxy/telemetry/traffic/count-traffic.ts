@@ -65,7 +65,8 @@ export class TrafficCounter implements RequestObserver {
     this.addToHost(record, route, now * stepSeconds);
     if (this.countsEndpoints) this.addToEndpoint(record, route);
     const responder = earlyResponder(record);
-    if (record.pipeline !== '' && responder === '') this.addToUnit('pipeline', record.pipeline, '');
+    if (record.pipeline !== '' && responder === '')
+      this.addToUnit('pipeline', record.pipelineIdentity ?? record.pipeline, '');
     const { errors, failures } = sample;
     sample.bytesIn = sample.bytesOut = 0;
     let previous = '';
@@ -140,7 +141,7 @@ export class TrafficCounter implements RequestObserver {
 
   private addToRoute(record: RequestRecord): TrafficMeter | null {
     const { table, sample } = this;
-    const { listener, owner, pipeline } = record;
+    const { listener, owner, pipelineIdentity: pipeline = record.pipeline } = record;
     const { rule, pathIndex } = record.path?.place ?? record;
     if (rule === '' || pathIndex < 0) return null;
     const part = String(pathIndex);
@@ -174,7 +175,7 @@ export class TrafficCounter implements RequestObserver {
    * `errors` and `failures` are attributed to the filter that ended the flow. A call in its own namespace counts by its
    * result, because the request may succeed without it.
    */
-  private addToFilters({ unit, steps }: PipelineTrace, errors: number, failures: number): void {
+  private addToFilters({ unit, identity = unit, steps }: PipelineTrace, errors: number, failures: number): void {
     const { sample } = this;
     for (let index = 0; index < steps.length; index++) {
       const { node, result, durationMs, place, shortcut } = steps[index] as PipelineTrace['steps'][number];
@@ -187,7 +188,7 @@ export class TrafficCounter implements RequestObserver {
         if (result !== 'refused' && result !== 'clientError' && result !== 'buildErr') sample.failures = 1;
       }
       this.setDuration(durationMs);
-      if (node !== '') this.addToPart('filter', unit, place?.id ?? node);
+      if (node !== '') this.addToPart('filter', identity, place?.id ?? node);
     }
   }
 
@@ -197,10 +198,11 @@ export class TrafficCounter implements RequestObserver {
     this.setOutcome(note, hasAnswered ? record.grpcStatus : undefined);
     sample.bytesIn = hasAnswered ? record.bytesIn : 0;
     sample.bytesOut = hasAnswered ? record.bytesOut : 0;
-    const pool = table.find(note.upstream, '');
-    if (pool === null) this.addToUnit('pool', note.upstream, pipelineOf(note, record));
+    const { identity = note.upstream } = note;
+    const pool = table.find(identity, '');
+    if (pool === null) this.addToUnit('pool', identity, pipelineOf(note, record));
     else pool.add(sample);
-    if (note.endpoint !== '') this.addToPart('endpoint', note.upstream, note.endpoint);
+    if (note.endpoint !== '') this.addToPart('endpoint', identity, note.endpoint);
   }
 }
 
@@ -228,5 +230,6 @@ function isOurs(error: ProxyErrorCode, status: number): boolean {
 /** A pool's name contains the name of its pipeline, which may run before or after the route's own pipeline. */
 function pipelineOf({ upstream }: UpstreamNote, { traces, pipeline }: PipelineRun): string {
   const owns = ({ unit }: PipelineTrace): boolean => isUpstreamOf(upstream, unit);
-  return traces.find(owns)?.unit ?? pipeline;
+  const trace = traces.find(owns);
+  return trace?.identity ?? trace?.unit ?? pipeline;
 }

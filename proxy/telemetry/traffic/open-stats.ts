@@ -10,6 +10,7 @@ import { answerTraffic } from './answer-traffic.ts';
 import { TrafficCounter } from './count-traffic.ts';
 import { followRoutes } from './follow-routes.ts';
 import { HostTrafficTable } from './host-traffic.ts';
+import { Identities } from './identities.ts';
 import { MeterTable, type MeterTableDeps } from './meter-table.ts';
 
 export interface ThreadStats {
@@ -17,7 +18,7 @@ export interface ThreadStats {
   readonly answer: (query: FullQuery) => Promise<TrafficAnswer>;
   readonly endpoints: (query: FullQuery) => Promise<TrafficAnswer>;
   readonly hostTraffic: (query: HostTrafficQuery) => HostTraffic[];
-  readonly noteDeleted: (unit: string) => void;
+  readonly identities: Identities;
   readonly rulesChanged: (before: readonly CompiledRule[], after: readonly CompiledRule[]) => void;
 }
 
@@ -53,12 +54,13 @@ export function openStats(deps: StatsDeps): ThreadStats {
     maxHosts: Math.min(maxCountedHosts, budgetBytes / 2 / hostBytes),
     dropped: countDropped,
   });
+  const identities = new Identities((identity) => table.noteDeleted(identity));
   return {
     counter: new TrafficCounter(table, hosts, countsEndpoints),
-    answer: (query) => answerTraffic({ table, series }, query),
-    endpoints: (query) => answerEndpoints(table, query),
+    answer: (query) => identities.translate(query, (asked) => answerTraffic({ table, series }, asked)),
+    endpoints: (query) => identities.translate(query, (asked) => answerEndpoints(table, asked)),
     hostTraffic: (query) => hosts.answer(query),
-    noteDeleted: (unit) => table.noteDeleted(unit),
+    identities,
     rulesChanged: (before, after) => followRoutes(table, before, after),
   };
 }

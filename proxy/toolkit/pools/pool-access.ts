@@ -80,7 +80,7 @@ export const upstreamAccess = {
   ),
   ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'timeLimit', 'timesBody', 'maxConcurrent'),
   ...harmless('serverMaxBodySize', 'serverMaxHeaderFields', 'maxIdleConns', 'maxIdleConnsPerHost', 'bufferRequests'),
-  ...harmless('routeBackend', 'notForGrpc', 'isInSplit', 'hasStandby', 'isRetryOff'),
+  ...harmless('identity', 'routeBackend', 'notForGrpc', 'isInSplit', 'hasStandby', 'isRetryOff'),
   redirects: noDirection,
   rate: group(weakerIfUnset, {
     ...harmless('name', 'timeout'),

@@ -250,6 +250,7 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
     this.ctx.noteUpstream(
       {
         upstream: upstream.name,
+        identity: upstream.identity,
         title: upstream.title,
         endpoints: upstream.endpointsUnit,
         endpoint,

@@ -117,6 +117,8 @@ function reasonOf({ status, grpcStatus, error }: CallEnd): string {
 /** The requests to one server since the last report. */
 export interface ServerFailures {
   readonly upstream: string;
+  /** Names the upstream in logs and metrics. Absent = its name. */
+  readonly identity?: string;
   /** Empty for requests that found no endpoint. */
   readonly endpoint: string;
   readonly failed: number;

@@ -58,7 +58,7 @@ export function breakerWords({ window, size }: BreakerPolicy): number {
 }
 
 /**
- * `owner` is the upstream's `routeBackend`, or else its name. The key contains the policy, so the state survives all other
+ * `owner` is the upstream's `routeBackend`, or else its identity. The key contains the policy, so the state survives all other
  * changes of the upstream.
  */
 export function sharedBreaker(

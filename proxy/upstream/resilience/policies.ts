@@ -1,6 +1,7 @@
 // Applies the policies of a pool to a request, from the outside in: circuit breaker, time limit, redirects, retries.
 // Upstreams without policies skip this file.
 
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { isStandby } from '#proxy/common/contract/units/names.ts';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
@@ -42,6 +43,7 @@ export class Policies {
   readonly content: UpstreamContent;
   readonly owner: RetryOwner;
   private readonly name: string;
+  private readonly identity: string;
 
   constructor(
     name: string,
@@ -57,15 +59,16 @@ export class Policies {
     this.content = content;
     this.codes = breaker?.codes ?? [];
     this.name = name;
+    this.identity = identityOf({ name, content });
     this.lease = new CounterLease(name);
     if (breaker === undefined) return;
-    const circuit = sharedBreaker(content.routeBackend ?? name, breaker, this.shared.counters, this.lease);
+    const circuit = sharedBreaker(content.routeBackend ?? this.identity, breaker, this.shared.counters, this.lease);
     this.breaker = circuit;
     circuit.onChange = (to) => {
       if (to === 'halfOpen') return;
       this.count(to === 'open' ? 'breaker_opened' : 'breaker_closed');
       if (circuit.opening.times > 1) return;
-      this.shared.breakerChanged?.(name, breakerState(circuit, this.shared.now())?.reason ?? null);
+      this.shared.breakerChanged?.(this.identity, breakerState(circuit, this.shared.now())?.reason ?? null);
     };
   }
 
@@ -87,7 +90,7 @@ export class Policies {
   }
 
   count(event: UpstreamEvent): void {
-    this.shared.count?.(this.name, event);
+    this.shared.count?.(this.identity, event);
   }
 
   *states(): Generator<LiveState> {

@@ -198,9 +198,7 @@ it('ejects a server in all threads, reports why, and keeps it ejected across a c
   await eventually(async () => expect(await states()).toContain('5 consecutive 500 responses'));
   await serve('eject', { ...pool, timeout: '1m' });
   for (let i = 0; i < 20; i++) expect((await ask('eject')).body).toBe('a');
-  expect(await world.metrics()).toContain(
-    'easegress_upstream_ejections_total{upstream="default/eject/proxy/pools[0]"} 1',
-  );
+  expect(await world.metrics()).toContain('easegress_upstream_ejections_total{upstream="default/eject/proxy/main"} 1');
 });
 
 it.each([

@@ -125,14 +125,12 @@ describe('CircuitBreaker', () => {
     expect(await ask('fuse')).toMatchObject({ status: 503, body: '' });
     expect(server.requests.length).toBe(4);
     expect(await events('fuse')).toEqual({ breaker_opened: 1, breaker_rejected: 2 });
-    expect(await world.metrics()).toContain(
-      'easegress_upstream_breaker_state{upstream="default/fuse/proxy/pools[0]"} 1',
-    );
+    expect(await world.metrics()).toContain('easegress_upstream_breaker_state{upstream="default/fuse/proxy/main"} 1');
     expect(await states()).toContainEqual(
       expect.objectContaining({ state: 'open', reason: '4 of 4 calls failed (threshold 50%)' }),
     );
     expect(world.logs.filter(({ message }) => message === 'circuit breaker is open')).toMatchObject([
-      { fields: { upstream: 'default/fuse/proxy/pools[0]', reason: '4 of 4 calls failed (threshold 50%)' } },
+      { fields: { upstream: 'default/fuse/proxy/main', reason: '4 of 4 calls failed (threshold 50%)' } },
     ]);
     // A different policy gets a new circuit.
     await serve('fuse', [{ ...policy, slidingWindowSize: 5 }], { circuitBreakerPolicy: 'fuse' }, server);

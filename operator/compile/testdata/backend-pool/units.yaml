@@ -7,6 +7,7 @@ owner/HTTPServer/shop/web:
 pipeline/shop/GENERATED-web-0-1:
   from: HTTPServer/shop/web
   title: shop/GENERATED-web-0-1
+  identity: pipeline/shop/GENERATED-web/*/b
   flow:
     - {filter: proxy}
   filters:
@@ -19,5 +20,6 @@ rule/HTTPServer/shop/web/0:
 upstream/shop/GENERATED-web-0-1/proxy/pools[0]:
   from: HTTPServer/shop/web
   title: proxy#main
+  identity: upstream/shop/GENERATED-web/*/b/proxy/main
   servers:
     - {scheme: http, host: 127.0.0.1, port: 9001}

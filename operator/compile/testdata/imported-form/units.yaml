@@ -6,6 +6,7 @@ owner/HTTPServer/default/web:
   listener: listener/default/*:8080
 pipeline/default/GENERATED-web-0-2:
   from: HTTPServer/default/web
+  identity: pipeline/default/GENERATED-web/*/*
   flow:
     - {filter: proxy}
   filters:
@@ -31,6 +32,7 @@ rule/HTTPServer/default/web/0:
 upstream/default/GENERATED-web-0-2/proxy/pools[0]:
   from: HTTPServer/default/web
   title: proxy#main
+  identity: upstream/default/GENERATED-web/*/*/proxy/main
   servers:
     - {scheme: https, host: a.test, port: 443, verify: true}
   tls:

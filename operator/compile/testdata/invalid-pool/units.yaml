@@ -6,6 +6,7 @@ owner/HTTPServer/default/web:
   listener: listener/default/*:8080
 pipeline/default/GENERATED-web-0-1:
   from: HTTPServer/default/web
+  identity: pipeline/default/GENERATED-web/*/good
   flow:
     - {filter: proxy}
   filters:
@@ -18,5 +19,6 @@ rule/HTTPServer/default/web/0:
 upstream/default/GENERATED-web-0-1/proxy/pools[0]:
   from: HTTPServer/default/web
   title: proxy#main
+  identity: upstream/default/GENERATED-web/*/good/proxy/main
   servers:
     - {scheme: http, host: a.test, port: 80}

@@ -19,10 +19,12 @@ upstream/default/api/proxy/pools[0]:
 upstream/default/api/proxy/pools[1]:
   from: Pipeline/default/api
   title: proxy#candidate#0
+  identity: upstream/default/api/proxy/candidate:ipHash:b.test
   servers:
     - {scheme: http, host: b.test, port: 80}
 upstream/default/api/proxy/pools[2]:
   from: Pipeline/default/api
   title: proxy#candidate#1
+  identity: upstream/default/api/proxy/candidate:ipHash:c.test
   servers:
     - {scheme: http, host: c.test, port: 80}

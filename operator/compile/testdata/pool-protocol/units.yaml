@@ -20,10 +20,12 @@ upstream/default/grpc/proxy/pools[1]:
   from: Pipeline/default/grpc
   title: proxy#candidate#0
   protocol: auto
+  identity: upstream/default/grpc/proxy/candidate:x-canary-8d3bd6
   servers:
     - {scheme: https, host: b.test, port: 443}
 upstream/default/grpc/proxy/pools[2]:
   from: Pipeline/default/grpc
   title: proxy#candidate#1
   endpoints: endpoints/default/shop/80
+  identity: upstream/default/grpc/proxy/candidate:x-shop-d1953d
   servers: []

@@ -29,5 +29,6 @@ upstream/default/canary/proxy/pools[1]:
   serverMaxHeaderFields: 2000
   maxIdleConnsPerHost: 8
   proxyProtocol: v2
+  identity: upstream/default/canary/proxy/candidate:x-canary-8d3bd6
   servers:
     - {scheme: http, host: 127.0.0.1, port: 9002}

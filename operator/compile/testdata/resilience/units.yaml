@@ -31,5 +31,6 @@ upstream/default/shop/proxy/pools[0]:
 upstream/default/shop/proxy/pools[1]:
   from: Pipeline/default/shop
   title: proxy#candidate#0
+  identity: upstream/default/shop/proxy/candidate:x-canary-8d3bd6
   servers:
     - {scheme: http, host: 127.0.0.1, port: 9002}

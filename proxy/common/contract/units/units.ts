@@ -259,8 +259,12 @@ export const pathContent = z.strictObject({
 });
 export type PathContent = z.infer<typeof pathContent>;
 
+/** The name under which the unit is counted, unless it follows from the rest of the unit (identity.ts). */
+const identity = z.string().optional().meta({ since: 28 });
+
 /** One rule of an owner. Name: `rule/<owner key>/<index>`. Empty `hosts` = any host. */
 const ruleContent = z.strictObject({
+  identity,
   hosts: z.array(hostMatch),
   /** For merged owners: exact names and suffixes among `hosts` that the rule does not serve. */
   exceptHosts: z.array(hostMatch).optional(),
@@ -317,6 +321,7 @@ const pipelineFilter = z.strictObject({
 export const pipelineContent = z.strictObject({
   /** Name that logs and metrics show. */
   title: z.string(),
+  identity,
   flow: z.array(flowNode),
   filters: z.array(pipelineFilter),
   data: z.record(z.string(), z.unknown()),
@@ -380,6 +385,7 @@ const upstreamBreaker = z.strictObject({
 export const upstreamContent = z.strictObject({
   /** Name that logs and metrics show, `<filter>#main`, `<filter>#candidate#0`. */
   title: z.string(),
+  identity,
   servers: z.array(upstreamServer),
   /** Overrides the protocol of servers and endpoints. */
   protocol: upstreamProtocol.optional(),

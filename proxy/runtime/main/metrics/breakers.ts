@@ -1,3 +1,4 @@
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
@@ -8,7 +9,10 @@ import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 
 export class Breakers {
   private readonly arena: SharedArena;
-  private readonly byUnit = new Map<string, { readonly breaker: CircuitBreaker; readonly lease: CounterLease }>();
+  private readonly byUnit = new Map<
+    string,
+    { readonly identity: string; readonly breaker: CircuitBreaker; readonly lease: CounterLease }
+  >();
 
   constructor(arena: SharedArrayBuffer) {
     // A full arena is reported by the data threads.
@@ -23,8 +27,9 @@ export class Breakers {
       this.remove(name);
       if (upstream?.breaker === undefined) continue;
       const lease = new CounterLease(name);
-      const breaker = sharedBreaker(upstream.routeBackend ?? name, upstream.breaker, this.arena.counters, lease);
-      this.byUnit.set(name, { breaker, lease });
+      const identity = identityOf({ name, content });
+      const breaker = sharedBreaker(upstream.routeBackend ?? identity, upstream.breaker, this.arena.counters, lease);
+      this.byUnit.set(name, { identity, breaker, lease });
     }
   }
 
@@ -34,8 +39,8 @@ export class Breakers {
   }
 
   *samples(): Generator<Sample> {
-    for (const [name, { breaker }] of this.byUnit) {
-      yield [{ upstream: labelOf({ kind: 'upstream', name }) }, breakerStates.indexOf(breaker.state)];
+    for (const { identity, breaker } of this.byUnit.values()) {
+      yield [{ upstream: labelOf({ kind: 'upstream', name: identity }) }, breakerStates.indexOf(breaker.state)];
     }
   }
 }

@@ -1,5 +1,6 @@
 // Which slots a unit needs for the metrics of Easegress, and the labels that Easegress would give them.
 
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { CustomFamily } from '#proxy/common/process/metrics/series-table.ts';
@@ -31,7 +32,7 @@ export function easegressCounters(unit: WireUnit): readonly Counters[] {
   if (unit.kind === 'upstream') {
     const policy = fieldOf(content['selection'], 'policy') || fieldOf(content, 'balancer');
     const labels = { proxyName: `proxy#${fieldOf(content, 'title')}`, kind: 'Proxy', loadBalancePolicy: policy };
-    return [{ series: easegressSeries(unit.name), family: poolFamily, labels: labelText(labels) }];
+    return [{ series: easegressSeries(identityOf(unit)), family: poolFamily, labels: labelText(labels) }];
   }
   const [origin] = unit.origins;
   if (origin === undefined) return [];

@@ -13,7 +13,9 @@ it('counts the pipelines that call one function together, until the last of them
   expect(Object.keys(events.assign(units))).toEqual(['meters/Function/shop/hello']);
   events.settle(units, []);
   events.settle(units.slice(1), ['a']);
+  events.removeUnused();
   expect(table.expire()).toEqual([]);
   events.settle([], ['b']);
+  events.removeUnused();
   expect(table.expire()).toEqual(['meters/Function/shop/hello']);
 });

@@ -1,6 +1,7 @@
-// Assigns a slot in the counter table to each filter and upstream that counts events, and frees it when they are
-// removed.
+// Assigns a slot in the counter table to each filter and upstream that counts events, and to each unit that is counted by
+// an identity other than its name. Frees the slot when no unit uses it.
 
+import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import { eventSeries, meterSeries } from '#proxy/common/contract/filter-schema.ts';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { countingFields, upstreamEvents, upstreamEventSeries } from '#proxy/common/contract/reports/upstream-events.ts';
@@ -8,7 +9,7 @@ import { filterMetrics, loadedFilters, loadFilters } from '#proxy/filters/index.
 import { labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { Family, SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import type { EventFamily, SeriesFamily } from '#proxy/common/process/metrics/series-text.ts';
-import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
+import { familyOf, identityLabelOf } from '#proxy/telemetry/metrics/series-names.ts';
 
 /** One object for each kind in use, because the table tells families apart by identity. */
 const families = new Map<string, EventFamily>();
@@ -25,12 +26,14 @@ export class FilterEvents {
   private readonly byUnit = new Map<string, ReadonlySet<string>>();
   /** The number of units that use each name. Pipelines that call the same function share a name. */
   private readonly users = new Map<string, number>();
+  /** The names that were offered or given up during the current change. */
+  private readonly touched = new Set<string>();
   private readonly countersOf: (unit: WireUnit) => readonly Counters[];
 
   /** `more` returns additional slots that a unit needs for as long as it exists. */
   constructor(table: SeriesTable, more?: (unit: WireUnit) => readonly Counters[]) {
     this.table = table;
-    this.countersOf = more === undefined ? countersOf : (unit) => [...countersOf(unit), ...more(unit)];
+    this.countersOf = (unit) => [...identityCounters(unit), ...countersOf(unit), ...(more?.(unit) ?? none)];
   }
 
   /** Loads the schemas that `assign` needs. The data threads report a kind that cannot be loaded. */
@@ -45,6 +48,7 @@ export class FilterEvents {
       for (const { series, family, labels } of this.countersOf(unit)) {
         const slot = this.table.assign(series, family, labels);
         if (slot !== null) slots[series] = slot;
+        this.touched.add(series);
       }
     }
     return slots;
@@ -57,6 +61,12 @@ export class FilterEvents {
       this.replace(unit.name, counters.length === 0 ? noSeries : new Set(counters.map(({ series }) => series)));
     }
     for (const name of removes) this.replace(name, noSeries);
+  }
+
+  /** Ends a change. Until then, a name that one unit has given up may still be taken by another. */
+  removeUnused(): void {
+    for (const series of this.touched) if (!this.users.has(series)) this.table.remove(series);
+    this.touched.clear();
   }
 
   private replace(unit: string, series: ReadonlySet<string>): void {
@@ -73,7 +83,7 @@ export class FilterEvents {
       return;
     }
     this.users.delete(series);
-    this.table.remove(series);
+    this.touched.add(series);
   }
 }
 
@@ -95,6 +105,11 @@ interface ConfiguredFilter {
 const upstreamFamily: EventFamily = { events: upstreamEvents, of: 'upstream' };
 const none: readonly Counters[] = [];
 
+function identityCounters(unit: WireUnit): readonly Counters[] {
+  const [family, series] = [familyOf(unit), identityOf(unit)];
+  return family === null || series === unit.name ? none : [{ series, family, labels: identityLabelOf(unit) }];
+}
+
 /** The content has not been validated yet: the data threads do that. */
 function countersOf(unit: WireUnit): readonly Counters[] {
   if (unit.kind !== 'upstream' && unit.kind !== 'pipeline') return none;
@@ -102,9 +117,9 @@ function countersOf(unit: WireUnit): readonly Counters[] {
   if (unit.kind === 'upstream' && countingFields.some((field) => content[field] !== undefined)) {
     return [
       {
-        series: upstreamEventSeries(unit.name),
+        series: upstreamEventSeries(identityOf(unit)),
         family: upstreamFamily,
-        labels: labelText({ upstream: labelOf(unit) }),
+        labels: labelText({ upstream: identityLabelOf(unit) }),
       },
     ];
   }
@@ -121,9 +136,9 @@ function countersOf(unit: WireUnit): readonly Counters[] {
     families.set(kind, family);
     return [
       {
-        series: eventSeries(unit.name, name, kind),
+        series: eventSeries(identityOf(unit), name, kind),
         family,
-        labels: labelText({ pipeline: labelOf(unit), filter: name, kind }),
+        labels: labelText({ pipeline: identityLabelOf(unit), filter: name, kind }),
       },
     ];
   });

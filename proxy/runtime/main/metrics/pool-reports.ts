@@ -40,7 +40,10 @@ export function registerPoolMetrics(metrics: Metrics, monitor: PoolMonitor): voi
   );
   metrics.counter(
     { name: 'easegress_upstream_overflows_total', help: 'Requests refused because of maxConcurrentRequests.' },
-    () => samples(({ concurrency }) => concurrency?.refused),
+    () =>
+      samples(({ concurrency, formerRefusals }) =>
+        concurrency === null ? undefined : Math.max(0, concurrency.refused - formerRefusals),
+      ),
   );
 }
 
