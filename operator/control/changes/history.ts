@@ -113,8 +113,12 @@ export class ChangeHistory implements Disposable {
       const { kind, namespace, name } = parseKey(key);
       // A Secret without a namespace holds a certificate that the operator has ordered by ACME. Nobody can roll that
       // certificate back, and counting it as an edit would end the watch of the change that asked for it.
-      if (compiler.isLive(kind) || (kind === 'Secret' && namespace === '')) return [];
-      return [{ kind, namespace, name, before: compiler.object(key) }];
+      if (kind === 'Secret' && namespace === '') return [];
+      const before = compiler.object(key);
+      // An EndpointSlice in a file is written by a person, and not by a controller.
+      const location = (change.type === 'upsert' ? change.object : before)?.location ?? '';
+      const isEdit = !compiler.isLive(kind) || (kind === 'EndpointSlice' && location !== '');
+      return isEdit ? [{ kind, namespace, name, before }] : [];
     });
   }
 

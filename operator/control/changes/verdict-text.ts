@@ -5,7 +5,7 @@ import { counted, someOf, truncated } from '#proxy/common/primitives/text/wordin
 import { keyOf, type ObjectKey, titleOf } from '#operator/resources/object.ts';
 import type { Blame, Change, Summary } from './change.ts';
 import { type HostWatch, thresholds } from './host-watch.ts';
-import { shareOf } from './timeline.ts';
+import { minRise, shareOf } from './timeline.ts';
 
 const maxPathLength = 100;
 
@@ -101,7 +101,8 @@ function symptomOf(cause: ErrorCause | undefined, words: { share: string; filter
 function summaryText({ hostCount }: Change, summary: Summary, host: string): string {
   const { outcome, watch, goodHosts, quietRoutes } = summary;
   const { before, after } = watch;
-  const past = before.requests === 0 ? 'it had no requests before' : `before, ${percent(before)}`;
+  const usual = before.requests === 0 ? 'it had no requests before' : `before, ${percent(before)}`;
+  const past = (outcome === 'good' ? repairedErrors(watch) : null) ?? usual;
   const figures = `${percent(after)} of ${host} got errors, in ${counted(after.requests, 'request')}; ${past}.`;
   const skipped = [
     ...(hostCount === goodHosts ? [] : [counted(hostCount - goodHosts, 'other host')]),
@@ -128,6 +129,14 @@ function summaryText({ hostCount }: Change, summary: Summary, host: string): str
     default:
       return outcome satisfies never;
   }
+}
+
+/** The requests for a wrong path reach no route, so only the counts of the host show what its repair has ended. */
+function repairedErrors({ host, baseline, before, isPartOfHost }: HostWatch): string | null {
+  const last = (host?.baseline ?? baseline).shortlyBefore;
+  const mayBeOfOtherRoutes = isPartOfHost && baseline.shortlyBefore.errors < baseline.shortlyBefore.requests;
+  if (mayBeOfOtherRoutes || shareOf(last) < shareOf(before) + minRise) return null;
+  return `just before, ${percent(last)}${isPartOfHost ? ' of the whole host' : ''}`;
 }
 
 function percent(counts: Counts): string {
