@@ -64,7 +64,8 @@ function causeOfFailures(path: Examined, window: RateWindow): Cause {
   const pool = highest(poolsOf(path), failuresOf);
   if (pool === null) {
     const filter = highest(filtersOf(path), failuresOf);
-    return filter === null ? null : { object: objectOf(units, filter.unit), text: filterResult(units, filter) };
+    const verb = window === 'm15' ? 'ended' : 'ends';
+    return filter === null ? null : { object: objectOf(units, filter.unit), text: filterResult(units, filter, verb) };
   }
   const object = objectOf(units, pool.unit);
   const place = poolName(units, pool);
@@ -177,10 +178,10 @@ function filterName(units: Units, { unit, part }: TrafficStats): string {
   return `filter ${part}${kind === undefined ? '' : ` (${kind})`}`;
 }
 
-function filterResult(units: Units, filter: TrafficStats): string {
+function filterResult(units: Units, filter: TrafficStats, verb = 'ends'): string {
   const results = Object.entries(filter.codes).filter(([result]) => result !== 'ok');
   const [result] = results.toSorted((a, b) => b[1] - a[1])[0] ?? [];
-  return `${filterName(units, filter)} ends them${result === undefined ? '' : ` with the result ${result}`}`;
+  return `${filterName(units, filter)} ${verb} them${result === undefined ? '' : ` with the result ${result}`}`;
 }
 
 function listed(servers: readonly TrafficStats[]): string {

@@ -202,6 +202,22 @@ describe('top', () => {
     expect(await problems()).toMatchObject([{ kind: 'recovered' }]);
   });
 
+  it('speaks in the past tense as soon as a step has no failures, but not in a pause of rare failures', async () => {
+    const [repaired, flaky] = [gateway(), gateway()];
+    repaired.run(2, () => filtered(503, 'mocked'));
+    repaired.run(0.5);
+    expect(await repaired.problems()).toMatchObject([
+      {
+        kind: 'recovered',
+        symptom: expect.stringMatching(/failed$/),
+        cause: { text: expect.stringContaining('ended') },
+      },
+    ]);
+    flaky.run(2, (to, count) => call(to, { status: count % 30 === 0 ? 500 : 200 }));
+    flaky.run(0.5);
+    expect(await flaky.problems()).toMatchObject([{ kind: 'failing', until: null }]);
+  });
+
   it('groups the routes to one pipeline, and still reports an incident that is over', async () => {
     const { run, problems } = gateway();
     run(16, (to, count) => call(to, { status: 500, pathIndex: count % 2 }));

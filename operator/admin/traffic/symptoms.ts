@@ -48,6 +48,9 @@ function failing(route: TrafficStats): Symptom | null {
   const { history, codes } = route;
   const current = route.rates[failureWindow(route)];
   if (current.failures === 0) return null;
+  // The route has recovered if the last step has no failures, although it would have had several at the minute's share.
+  const { now, m1 } = route.rates;
+  if (now.failures === 0 && (m1.failures / m1.requests) * now.requests * stepSeconds >= minRequests) return null;
   // A route's constant trickle of failures must not hide when they spiked.
   const share = (rate: Rate): number => rate.failures / rate.requests;
   const { since } = incident(history, (point) => share(point) >= share(current) / 4) ?? { since: 60 };
