@@ -140,6 +140,8 @@ export interface Overview {
 /** A route or listener that deviates from its own history. docs/operations/statistics.md defines the kinds. */
 export interface ProblemRow {
   readonly id: string;
+  /** For a route: as in RouteRow. */
+  readonly name?: string;
   readonly kind: 'failing' | 'slower' | 'refusing' | 'slow' | 'recovered';
   readonly label: string;
   readonly object: ObjectRef | null;
@@ -164,6 +166,8 @@ export type NodeKind = 'listener' | 'route' | 'pipeline' | 'pool' | 'endpoint';
 export interface GraphNode {
   /** Opaque. */
   readonly id: string;
+  /** For a route: as in RouteRow. */
+  readonly name?: string;
   readonly kind: NodeKind;
   readonly label: string;
   readonly object: ObjectRef | null;
@@ -232,6 +236,10 @@ export interface HistoryPoint extends Rate {
 
 export interface RouteRow {
   readonly id: string;
+  /** Names the route by its hosts and path. It works in place of `id`, and stays the same when other routes are added. */
+  readonly name: string;
+  /** Some requests have had no response for five seconds. */
+  readonly isWaiting: boolean;
   /** Such as `:8080`. */
   readonly listener: string;
   /** Empty for any host. */

@@ -103,6 +103,10 @@ export class RequestRun implements OpenRequest {
     return this.route.owner;
   }
 
+  get rule(): string {
+    return this.route.rule;
+  }
+
   get path(): OpenRequest['path'] {
     return this.route.path;
   }

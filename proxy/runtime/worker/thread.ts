@@ -228,7 +228,7 @@ export function assemblePlane(
       plane.commit(rejected);
       arena.dropInherited();
     },
-    states: () => mostUrgent([...arena.states(), ...plane.states()]),
+    states: () => mostUrgent([...arena.states(), ...plane.states(), ...figures.states()]),
     tickets: (secret) => tls.takeSecret(secret),
     meshCredentials: (credentials) => mesh.take(credentials),
     topic: (topic, values) => thread.receive(topic, values),

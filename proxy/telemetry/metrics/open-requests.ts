@@ -1,6 +1,8 @@
 // The requests of a data thread that have not ended. Verdicts on changes need them, because a request that hangs would
 // otherwise be missing from the counts. The list is linked through the requests themselves, so it allocates nothing.
 
+import type { CompiledPath } from '#proxy/router/rule.ts';
+
 /** Set if a request was counted by host before it ended: `answered` if its response had begun by then, else `open`. */
 export type EarlyCount = 'open' | 'answered' | undefined;
 
@@ -15,7 +17,8 @@ export interface OpenRequest {
   readonly authority: string;
   /** Empty until the request has been routed. */
   readonly owner: string;
-  readonly path: { readonly key: number } | null;
+  readonly rule: string;
+  readonly path: Pick<CompiledPath, 'key' | 'exact' | 'prefix' | 'place'> | null;
   /** The response has begun. */
   readonly answered: boolean;
 }

@@ -19,16 +19,17 @@ test('a wrong change is a problem, a mark on the charts, an entry of the list, a
     timeout: 60_000,
     interval: 200,
   });
-  await writeFile(path.join(gateway.dir, 'shop.yaml'), shop.wrongEdit);
+  await writeFile(path.join(gateway.dir, 'shop.yaml'), shop.wrongEdit.replace('Back soon.', 'Back later.'));
   await expect
     .poll(() => shop.visit().then(() => page.locator('.problems').innerText()), { timeout: 60_000, interval: 200 })
     .toMatch(/^change\s+Since Pipeline default\/storefront changed/);
-  const marks = page.getByRole('link', { name: /^[\d:]+ Pipeline default\/storefront changed/ });
+  const marks = page.getByRole('link', { name: /^[\d:]+ Pipeline default\/\w+ changed \(\+1\)/ });
   await expect.poll(() => marks.count()).toBe(2);
   await inspect(page, 'change-traffic', ['dark', 'light']);
 
   await marks.first().press('Enter');
-  await shows(page, /bad\s+Pipeline default\/storefront\s+changed\s+spec\.filters[^]*Hosts: shop\.example/);
+  await shows(page, /bad[^]*default\/storefront\s+changed\s+probable cause\s+spec\.filters[^]*Hosts: shop\.example/);
+  expect(await page.getByText('probable cause').count()).toBe(1);
   expect(await page.getByRole('navigation').innerText()).toMatch(/Changes\s+1/);
   await inspect(page, 'change-list', ['dark', 'light']);
   await page.getByRole('link', { name: 'Pipeline default/storefront' }).click();

@@ -35,6 +35,7 @@ export class BegunRequest implements OpenRequest {
   readonly exchange;
   readonly authority;
   readonly owner;
+  readonly rule;
   readonly path;
   readonly answered;
   readonly record;
@@ -45,6 +46,7 @@ export class BegunRequest implements OpenRequest {
     this.exchange = { startedAt };
     this.authority = record.authority;
     this.owner = record.owner;
+    this.rule = record.rule;
     this.path = record.path ?? null;
     this.answered = answered;
     this.record = record;

@@ -17,7 +17,7 @@ import type { Scopes, ViewRights } from '../access/viewer.ts';
 import { pipelineLabel, routeConditions, withLabels } from '#operator/admin/traffic/labels.ts';
 
 export interface Route {
-  readonly row: Omit<RouteRow, 'traffic' | 'filters' | 'caveat'>;
+  readonly row: Omit<RouteRow, 'traffic' | 'filters' | 'caveat' | 'isWaiting'>;
   readonly rule: Unit<'rule'>;
   readonly index: number;
   readonly listeners: readonly string[];
@@ -134,8 +134,9 @@ export class ConsoleCatalogue {
       const conditions = routeConditions(content);
       const backend = redirect === undefined ? title : 'redirect to https';
       const runs = redirect === undefined && pipeline !== null;
+      const name = [`${hosts[0] ?? ''}${path}`, ...methods, ...conditions, common].join(' ');
       return {
-        row: { id: statsId(rule.name, index), listener, hosts, path, methods, conditions, backend, object },
+        row: { id: statsId(rule.name, index), name, listener, hosts, path, methods, conditions, backend, object },
         rule,
         index,
         listeners,

@@ -26,7 +26,7 @@ export async function listEndpoints(
   if (node?.kind !== 'route') throw new Refusal(404, 'This route does not exist any more.');
   if (!(node.object === null ? rights.allTraffic : rights.traffic(node.object)))
     throw new Refusal(403, 'To see endpoints, you need the permission to get httpservers/traffic in their namespace.');
-  const read = await readEndpoints(control.askFleet, { under: [id], sort });
+  const read = await readEndpoints(control.askFleet, { under: [node.id], sort });
   return {
     rows: read.rows.map((row) => ({
       name: parseEndpointPart(row.part).endpoint,

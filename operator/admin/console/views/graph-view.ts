@@ -98,7 +98,7 @@ function routesAround(context: ViewContext, routes: readonly Route[], focus: str
   const wanted = new Set(isBelowPipeline ? context.catalogue.usersOf(pool).map(({ name }) => name) : [focus]);
   return routes.filter(
     ({ row, listeners, pipelines }) =>
-      row.id === focus || listeners.includes(focus) || pipelines.some((name) => wanted.has(name)),
+      row.id === node.id || listeners.includes(focus) || pipelines.some((name) => wanted.has(name)),
   );
 }
 

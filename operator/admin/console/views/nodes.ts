@@ -11,12 +11,15 @@ export type PlainNode = Omit<GraphNode, 'traffic'>;
 
 export const windows = { '1m': 'm1', '5m': 'm5', '15m': 'm15' } as const;
 
-/** The node with this ID. Null if there is no such node, or the viewer may not see it. */
+/** The node with this ID, or the route with this name. Null if there is no such node, or the viewer may not see it. */
 export function nodeOf(context: ViewContext, id: string): PlainNode | null {
   const { catalogue, rights } = context;
   // The name of a pool can contain `#`, but a part cannot.
   const unit = catalogue.unit(id) ?? catalogue.unit(id.slice(0, Math.max(0, id.lastIndexOf('#'))));
-  if (unit === undefined) return null;
+  if (unit === undefined) {
+    const named = catalogue.routes.find(({ row }) => row.name === id);
+    return named !== undefined && maySee(rights, named.rule) ? routeNode(named) : null;
+  }
   const part = id.slice(unit.name.length + 1);
   // A listener belongs to all objects on its port.
   if (unit.kind === 'listener' && part === '') {
@@ -35,11 +38,12 @@ export function nodeOf(context: ViewContext, id: string): PlainNode | null {
   return endpoints === undefined || maySee(rights, endpoints) ? { id, kind: 'endpoint', label: part, object } : null;
 }
 
-export function routeNode({ row: { id, hosts, path, methods, conditions, object } }: Route): PlainNode {
+export function routeNode({ row: { id, name, hosts, path, methods, conditions, object } }: Route): PlainNode {
   const host = hosts.length > 1 ? `${hosts[0]} (+${hosts.length - 1})` : (hosts[0] ?? '');
   const place = path.startsWith('/') ? `${host}${path}` : `${host} ${path}`.trim();
   return {
     id,
+    name,
     kind: 'route',
     label: `${methods.join(',')} ${place} ${conditions.map((text) => `[${text}]`).join(' ')}`.trim(),
     object,

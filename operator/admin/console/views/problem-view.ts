@@ -36,6 +36,7 @@ export async function listProblems(context: ViewContext): Promise<ProblemRow[]> 
     };
     return {
       id,
+      ...(route !== undefined && { name: route.row.name }),
       kind,
       label,
       object,

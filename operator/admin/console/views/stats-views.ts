@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { latencyOf } from '#proxy/common/contract/reports/latency.ts';
+import { type StatesPage, waitingKind, waitingSubject } from '#proxy/common/contract/reports/live-state.ts';
 import { maxNames } from '#proxy/common/contract/reports/traffic.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
@@ -16,7 +17,7 @@ import { maySee, objectOf, type Route } from './catalogue.ts';
 import { amongRoutes } from './graph-view.ts';
 import { coverageOf, pageOf, type Page } from './listing.ts';
 import { nodeOf, seesListeners, trafficOf, visibleRoutes, windows, type PlainNode } from './nodes.ts';
-import { readTroubles, type UnitTrouble } from './troubles.ts';
+import { readStates, troublesOf, type UnitTrouble } from './troubles.ts';
 import type { ViewContext } from './view-context.ts';
 
 export const statsQuery = z.object({ id: z.string().max(2048) });
@@ -87,10 +88,11 @@ export async function routesWithTraffic(
 ): Promise<RouteListing> {
   const { control, rights } = context;
   const { total, rows } = pageOf(routes, page, (route) => route);
-  const [read, troubles] = await Promise.all([
+  const [read, live] = await Promise.all([
     readStats(control.askFleet, { names: rows.map(({ row }) => row.id) }),
-    readTroubles(context),
+    readStates(context),
   ]);
+  const troubles = troublesOf(context, live);
   const byId = new Map(read.rows.map((row) => [row.id, row]));
   return {
     total,
@@ -99,9 +101,16 @@ export async function routesWithTraffic(
       filters: filtersOf(context, route),
       traffic: trafficOf(byId.get(route.row.id), '1m'),
       caveat: caveatOf(context, route, troubles),
+      isWaiting: isWaiting(route, live),
     })),
     coverage: coverageOf(read, rights),
   };
+}
+
+function isWaiting({ rule, index }: Route, { states }: StatesPage): boolean {
+  const { path = '', pathPrefix = '' } = rule.content.paths[index] ?? {};
+  const own = waitingSubject(path, pathPrefix);
+  return states.some(({ kind, unit, subject }) => kind === waitingKind && unit === rule.name && subject === own);
 }
 
 /**

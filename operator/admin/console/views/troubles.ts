@@ -59,7 +59,7 @@ export async function listTroubles(context: ViewContext): Promise<Listing<Troubl
   return lacksDegraded(page) ? { rows: [...rows, { text, object: null }], total: total + 1 } : { rows, total };
 }
 
-function troublesOf({ catalogue, now, rights }: ViewContext, page: StatesPage): UnitTrouble[] {
+export function troublesOf({ catalogue, now, rights }: ViewContext, page: StatesPage): UnitTrouble[] {
   return page.states.flatMap((state) => {
     const unit = catalogue.unit(state.unit);
     if (!state.degraded || unit === undefined || !maySee(rights, unit)) return [];

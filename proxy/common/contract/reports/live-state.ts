@@ -6,6 +6,7 @@
 
 import { z } from 'zod';
 import { inTurns } from '#proxy/common/primitives/collections.ts';
+import { truncated as shortened } from '#proxy/common/primitives/text/wording.ts';
 import { namespaceOfUnit } from '../units/names.ts';
 
 /** Reads as "<subject> is <state>: <reason>". Normal states, such as a healthy server, are not reported. */
@@ -35,6 +36,13 @@ export interface UnitState extends LiveState {
 
 /** The kind of the states that say what a proxy is short of. They have no unit, and are shown before all others. */
 export const overloadKind = 'overload';
+
+/** The kind of the states that say that a route has requests without a response. Their unit is the route's rule. */
+export const waitingKind = 'waiting';
+
+export function waitingSubject(exactPath: string, pathPrefix: string): string {
+  return shortened(`a request for ${exactPath || pathPrefix || 'a route'}`, maxStateText);
+}
 
 export const maxStates = 200;
 export const maxStateText = 240;

@@ -98,13 +98,13 @@ export function TrafficGraphView(props: {
         </svg>
       )}
       {nodes.map((placed) => {
-        const { id, kind, label, object, traffic, isRemoved, isAttached } = placed.node;
+        const { id, name = id, kind, label, object, traffic, isRemoved, isAttached } = placed.node;
         const owner = object === null ? '' : ` of ${object.kind} ${qualifiedName(object)}`;
         return (
           <a
             key={id}
             class={`node ${isRemoved === true ? 'idle removed' : toneOf(traffic)}`}
-            href={linkWith({ focus: id, q: '' })}
+            href={linkWith({ focus: name, q: '' })}
             aria-current={id === focus}
             title={`${kindNames[kind]} ${label}${owner}\n${trafficText(traffic)}`}
             style={placeOf(placed)}

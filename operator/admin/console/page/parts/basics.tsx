@@ -83,7 +83,7 @@ export function ObjectLink({ object }: { readonly object: ObjectRef | null }) {
   if (object === null) return <span class="muted">–</span>;
   return (
     <a href={objectLink(object)}>
-      <span class="muted">{object.kind}</span> {qualifiedName(object)}
+      <span class="muted">{object.kind}</span> <Wrapping text={qualifiedName(object)} />
     </a>
   );
 }

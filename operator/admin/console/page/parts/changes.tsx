@@ -2,7 +2,7 @@
 
 import type { ChangedObject, ChangeRow } from '#operator/admin/console/api.ts';
 import { clock, dateAndClock, plural, qualifiedName } from '../format.ts';
-import { linkTo } from '../state/address.ts';
+import { linkTo, objectLink } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 import { Badge, ObjectLink, Prose } from './basics.tsx';
 import type { Mark } from './chart.tsx';
@@ -44,7 +44,9 @@ export function ChangeList({ rows, chosen = '' }: { readonly rows: readonly Chan
 }
 
 function Change({ change, isChosen }: { readonly change: ChangeRow; readonly isChosen: boolean }) {
-  const { time, verdict, text, objects, moreObjects, hosts, moreHosts, isProtective } = change;
+  const { time, verdict, text, objects, moreObjects, hosts, moreHosts, isProtective, blamed } = change;
+  // A single edit needs no mark.
+  const cause = blamed !== null && objects.length + moreObjects > 1 ? objectLink(blamed) : null;
   const { tone, name } = verdicts[verdict];
   const isRecent = Date.now() - time < 12 * 3_600_000;
   return (
@@ -55,7 +57,7 @@ function Change({ change, isChosen }: { readonly change: ChangeRow; readonly isC
       <Badge tone={tone}>{name}</Badge>
       <div>
         {objects.map((object) => (
-          <Edit object={object} />
+          <Edit object={object} isCause={objectLink(object) === cause} />
         ))}
         {moreObjects > 0 && <p class="muted">and {plural(moreObjects, 'more object')}</p>}
         <p class={verdict === 'bad' ? 'toned error' : ''}>
@@ -70,12 +72,13 @@ function Change({ change, isChosen }: { readonly change: ChangeRow; readonly isC
   );
 }
 
-function Edit({ object }: { readonly object: ChangedObject }) {
+function Edit({ object, isCause }: { readonly object: ChangedObject; readonly isCause: boolean }) {
   const { kind, action, fields, manager } = object;
   return (
     <div class="edit">
       {action === 'deleted' ? <s>{`${kind} ${qualifiedName(object)}`}</s> : <ObjectLink object={object} />}
       <span class="muted">{manager === '' ? action : `${action} by ${manager}`}</span>
+      {isCause && <Badge tone="error">probable cause</Badge>}
       {fields.map((field) => (
         <code>{field}</code>
       ))}

@@ -122,14 +122,14 @@ function State({ text, object }: Trouble) {
 }
 
 function Problem({ problem, isOpen }: { readonly problem: ProblemRow; readonly isOpen: boolean }) {
-  const { id, label, object, moreRoutes, symptom, cause, changes, lastFailure } = problem;
+  const { id, name = id, label, object, moreRoutes, symptom, cause, changes, lastFailure } = problem;
   const kind = problem.kind === 'failing' && problem.until !== null ? 'failed' : problem.kind;
   return (
     <li>
       <Badge tone={tones[kind]}>{kind}</Badge>
       <div>
         <p>
-          <a href={linkWith({ focus: id })}>{label}</a>
+          <a href={linkWith({ focus: name })}>{label}</a>
           {object !== null && ' of '}
           {object !== null && <ObjectLink object={object} />}
           {moreRoutes > 0 && ` and ${plural(moreRoutes, 'more route')}`}: {symptom}, {periodOf(problem)}.

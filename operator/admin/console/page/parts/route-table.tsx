@@ -7,10 +7,10 @@ import { Table, type Column } from './table.tsx';
 const columns: readonly Column<RouteRow>[] = [
   {
     title: 'Path',
-    cell: ({ id, hosts, path, methods, conditions }) => (
+    cell: ({ name, hosts, path, methods, conditions }) => (
       <>
-        <a class="mono" href={linkTo('traffic', { focus: id })}>
-          {path}
+        <a class="mono" href={linkTo('traffic', { focus: name })}>
+          <Wrapping text={path} />
         </a>{' '}
         <span class="muted">{[...methods, ...conditions].join(', ')}</span>
         <div class="phone-only muted">
@@ -54,10 +54,12 @@ export function RouteTable({ listing: { rows, coverage } }: { readonly listing: 
 /** A healthy route also gets some 4xx responses. */
 const notableRefusals = 0.2;
 
-function healthOf({ backend, traffic, caveat }: RouteRow, isComplete: boolean) {
+function healthOf({ backend, traffic, caveat, isWaiting }: RouteRow, isComplete: boolean) {
   if (backend === null) return <Badge tone="error">no backend</Badge>;
+  if (traffic !== null && toneOf(traffic) !== 'ok')
+    return <Badge tone={toneOf(traffic)}>{failureShare(traffic)} failed</Badge>;
+  if (isWaiting) return <Badge tone="warning">requests waiting</Badge>;
   if (traffic === null) return <Badge tone="idle">{isComplete ? 'idle' : 'unknown'}</Badge>;
-  if (toneOf(traffic) !== 'ok') return <Badge tone={toneOf(traffic)}>{failureShare(traffic)} failed</Badge>;
   if (refusalRate(traffic) >= notableRefusals * traffic.rate)
     return <Badge tone={traffic.isUnanswered ? 'warning' : 'refused'}>{refusalText(traffic)}</Badge>;
   if (caveat !== '') return <Badge tone="warning">degraded</Badge>;

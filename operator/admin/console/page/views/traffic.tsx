@@ -36,7 +36,10 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
   const changes = useRecentChanges();
   const marks = changes.filter((change) => focus === '' || concerns(change, graph.value?.nodes ?? [])).map(markOf);
   const stats = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
-  const node = focus === '' ? undefined : (graph.value?.nodes.find(({ id }) => id === focus) ?? stats?.node);
+  const node =
+    focus === ''
+      ? undefined
+      : (graph.value?.nodes.find(({ id, name }) => focus === id || focus === name) ?? stats?.node);
   return (
     <>
       <Heading
@@ -73,7 +76,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
                   <p class="padded muted">{q === '' ? 'No HTTP route leads here.' : 'No route matches.'}</p>
                 )}
                 {value.nodes.length > 0 && (
-                  <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
+                  <TrafficGraphView graph={value} focus={node?.id ?? focus} slowFirst={order === 'latency'} />
                 )}
                 <IdleRoutes folded={value.folded} />
                 {value.omittedRoutes > value.folded &&

@@ -1,0 +1,95 @@
+// In Chromium: the list of routes, and the links to them.
+
+import { writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { launchChromium, openConsole } from '#test/support/clients/console-browser.ts';
+import { manifest, mock, proxying, route, server } from '#test/support/fixtures/manifests.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { inspect, openTab, shows } from './console-steps.ts';
+
+let browser: Browser;
+beforeAll(async () => void (browser = await launchChromium()));
+afterAll(() => browser.close());
+
+test('a link shows the same route after a path is added above it', async () => {
+  const port = await reservePort();
+  const site = (...prefixes: string[]) =>
+    manifest(
+      server(
+        'site',
+        port,
+        prefixes.map((prefix) => route(prefix, 'app')),
+      ),
+      mock('app', 'ok'),
+    );
+  await using opened = await openConsole(browser, { 'site.yaml': site('/orders') });
+  const { page, gateway } = opened;
+  await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}/orders/17`)).status).toBe(200);
+  await openTab(page, 'Routes');
+  await page.getByRole('link', { name: '/orders*' }).click();
+  await shows(page, /^Route \/orders\*[^]*GET \/orders\/\*/);
+  await inspect(page, 'route-endpoints');
+  const link = page.url();
+  expect(decodeURIComponent(link)).toContain('/orders*');
+
+  await writeFile(path.join(gateway.dir, 'site.yaml'), site('/cart', '/orders'));
+  await openTab(page, 'Routes');
+  await shows(page, '/cart*');
+  await page.goto(link);
+  await shows(page, /^Route \/orders\*(?![^]*\/cart)[^]*GET \/orders\/\*/);
+  expect(opened.faults).toEqual([]);
+});
+
+test('a route whose requests hang is not healthy, unlike its neighbour', async () => {
+  let hangs = false;
+  await using origin = createServer(({ url }, response) => void (hangs && url === '/stuck' ? null : response.end()));
+  await new Promise<void>((resolve) => origin.listen(0, '127.0.0.1', resolve));
+  const port = await reservePort();
+  const site = manifest(
+    server('site', port, [route('/stuck', 'app'), route('/fine', 'app')]),
+    proxying('app', (origin.address() as AddressInfo).port),
+  );
+  await using opened = await openConsole(browser, { 'site.yaml': site });
+  const { page } = opened;
+  for (const target of ['/stuck', '/fine'])
+    await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}${target}`)).status).toBe(200);
+  await openTab(page, 'Routes');
+  await shows(page, /healthy\s+\/stuck/);
+
+  hangs = true;
+  const client = new AbortController();
+  const waiting = fetch(`http://127.0.0.1:${port}/stuck`, client).catch(() => null);
+  await shows(page, /requests waiting\s+\/stuck/);
+  await shows(page, /healthy\s+\/fine/);
+  await inspect(page, 'routes-waiting');
+  client.abort();
+  await waiting;
+  await expect.poll(() => page.locator('main').innerText()).not.toContain('waiting');
+  origin.closeAllConnections();
+});
+
+test('no name breaks in mid-word at 1,280 px', async () => {
+  const [name, host] = ['recommendations', 'internationalisation.storefront.example'];
+  const rules = [{ host, paths: [route('/administration/notifications', name, { methods: ['GET', 'POST'] })] }];
+  const site = manifest(server('customerrelationships', await reservePort(), [], { rules }), mock(name, 'ok'));
+  await using opened = await openConsole(browser, { 'site.yaml': site });
+  const { page } = opened;
+  await page.setViewportSize({ width: 1280, height: 800 });
+  const brokenWords = `[...document.querySelectorAll('td, td *')].flatMap((element) => [...element.childNodes])
+    .filter((node) => node instanceof Text)
+    .flatMap((node) => [...node.data.matchAll(/\\w+/g)].filter((word) => {
+      const range = new Range();
+      range.setStart(node, word.index);
+      range.setEnd(node, word.index + word[0].length);
+      return range.getClientRects().length > 1;
+    }).map(String))`;
+  for (const tab of ['Routes', 'Objects']) {
+    await openTab(page, tab);
+    await shows(page, 'customerrelationships');
+    expect(await page.evaluate(brokenWords)).toEqual([]);
+  }
+});
