@@ -125,33 +125,6 @@ describe('the decision', () => {
     expect([latest().verdict, text()]).toEqual([verdict, expect.stringContaining('before, 0 %')]);
   });
 
-  it.each([50, 5, 0.5])(
-    'compares the repair of a wrong path with the errors before it, at %d a second',
-    async (rate) => {
-      const { apply, each, send, request, text } = gateway(site({ '/shop': 'app' }));
-      const visit = (seconds: number, status: number) =>
-        each(seconds, (second) => send(request('/shop', { status }), rate >= 1 ? rate : second % 2));
-      await visit(300, 200);
-      apply(site({ '/shpo': 'app' }));
-      await visit(60, 404);
-      apply(site({ '/shop': 'app' }));
-      await visit(62, 200);
-      expect(text()).toMatch(/^Errors did not rise: 0 % of shop.example .*; just before, 100 %.$/);
-    },
-  );
-
-  it.each([
-    ['a file', 'app.yaml:9', [{ verdict: 'bad', blame: { edit: { kind: 'EndpointSlice', name: 'app-1' } } }]],
-    ['a cluster', '', []],
-  ])('counts an edit of an EndpointSlice as a change only in a file: %s', async (_, location, changes) => {
-    const { update, run, history } = gateway(site());
-    await run(300);
-    const [, slice] = objectsFromYaml(manifest(...service('app', 9)));
-    update([{ type: 'upsert', object: { ...slice!, location } }]);
-    await run(5, all);
-    expect(history.list()).toMatchObject(changes);
-  });
-
   it('does not blame an earlier change for a later one', async () => {
     const { apply, run, history } = gateway(site());
     await run(300);

@@ -46,7 +46,9 @@ test('a link shows the same route after a path is added above it', async () => {
 
 test('a route whose requests hang is not healthy, unlike its neighbour', async () => {
   let hangs = false;
-  await using origin = createServer(({ url }, response) => void (hangs && url === '/stuck' ? null : response.end()));
+  await using origin = createServer(({ url }, response) => {
+    if (!hangs || url !== '/stuck') response.end();
+  });
   await new Promise<void>((resolve) => origin.listen(0, '127.0.0.1', resolve));
   const port = await reservePort();
   const site = manifest(
