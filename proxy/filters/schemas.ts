@@ -70,11 +70,7 @@ export { priceListSelector } from './ai-gateway-proxy/providers/presets.ts';
 export { aiControllerFields } from './ai-gateway-proxy/fields.ts';
 export { aiGatewayProxySchema, openApiValidatorSchema };
 export { rateLimiterAccess } from './rate-limiter/access.ts';
-export {
-  consumerAccess,
-  modelAccessFields,
-  planAccess,
-} from '#proxy/toolkit/consumers/schema.ts';
+export { consumerAccess, modelAccessFields, planAccess } from '#proxy/toolkit/consumers/schema.ts';
 export { isSelected, matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 export { wafRuleFields } from './waf/fields.ts';
 export { splitDirectives } from './waf/rules/layout.ts';
