@@ -173,7 +173,6 @@ describe('the admission webhook, called by an API server', () => {
     ['an unknown value', { kind: 'RequestAdaptor', compress: 'zip' }, 'compress'],
     ['exclusive fields', { kind: 'Validator', basicAuth: { users: 'a:b', etcdPrefix: 'c' } }, 'basicAuth.etcdPrefix'],
     ['a broken template', { kind: 'ResponseBuilder', template: '{{ if }}' }, 'template'],
-    ['malformed users', { kind: 'Validator', basicAuth: { users: 'canary' } }, 'basicAuth.users'],
     [
       'a missing policy',
       { kind: 'RateLimiter', policies: [{ name: 'a' }], urls: [{ url: { prefix: '/' }, policyRef: 'b' }] },
@@ -184,11 +183,15 @@ describe('the admission webhook, called by an API server', () => {
       ['Pipeline', { filters: [{ name: 'f', ...filter }] }, `spec.filters[0].${path}`],
       ['Filter', filter, `spec.${path}`],
     ] as const) {
-      const { status, causes, message } = await create(kind, 'wrong', spec);
+      const { status, causes } = await create(kind, 'wrong', spec);
       expect(status).toBe(422);
       expect(causes.map((cause) => cause.field)).toContain(field);
-      expect(message).not.toContain('canary');
     }
+  });
+
+  it('admits a malformed user, so that the edit can remove others, and warns without showing the line', async () => {
+    const { status, warnings } = await create('Filter', 'users', { kind: 'Validator', basicAuth: { users: 'canary' } });
+    expect([status, String(warnings)]).toEqual([201, expect.stringMatching(/^(?!.*canary).*basicAuth\.users/s)]);
   });
 
   it('admits settings that cannot work, and warns in the response and the console', async () => {

@@ -77,6 +77,7 @@ const flipped: Readonly<Record<string, unknown>> = {
   'operator.otlp.signals': ['traces'],
   'proxy.stateSizeLimit': '64Mi',
   'mqtt.persistence.size': '5Gi',
+  'metrics.durationBuckets': [0.05, 0.25, 1, 5],
   'metrics.prometheusRule.disabled': ['EasegressRouteSlow'],
   'metrics.serviceMonitor.interval': '1m',
   'metrics.serviceMonitor.scrapeTimeout': '5s',
