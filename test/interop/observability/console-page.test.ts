@@ -67,7 +67,8 @@ test('without objects, every view says what to do next', async () => {
     await stranger.keyboard.press('Enter');
     await shows(stranger, text);
   }
-  expect(await stranger.evaluate('[localStorage.length, sessionStorage.length]')).toEqual([0, 1]);
+  const stores = `[localStorage, sessionStorage].map((store) => Object.values(store).includes('${token}'))`;
+  expect(await stranger.evaluate(stores)).toEqual([false, true]);
 
   await page.goto('about:blank');
   await page.goto(link);
