@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { topPage } from '#operator/admin/traffic/page.ts';
 import { topCommand } from '#operator/commands/top/top.ts';
 import { get } from '#test/support/clients/answers.ts';
@@ -13,7 +13,7 @@ import { startWorld, type World } from '#test/support/gateway/world.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 
 const run = new AsyncDisposableStack();
-const held = Promise.withResolvers<ServerResponse>();
+let held = Promise.withResolvers<ServerResponse>();
 let world: World;
 let origin = '';
 
@@ -27,9 +27,14 @@ beforeAll(async () => {
   );
   await once(http.listen(0, '127.0.0.1'), 'listening');
   origin = `http://127.0.0.1:${(http.address() as AddressInfo).port}`;
-  world = run.use(await startWorld({ manifests: {}, proxies: 2 }));
 });
 afterAll(() => run.disposeAsync());
+
+// The operator shares the proxies' answers for a second, so a test must not inherit the operator of another.
+beforeEach(async () => {
+  world = await startWorld({ manifests: {}, proxies: 2 });
+  return () => world[Symbol.asyncDispose]();
+});
 
 const answering = (status: number) => ({ servers: [{ url: `${origin}/${status}` }] });
 const canary = (version: string, status: number) => ({
@@ -86,6 +91,7 @@ it('keeps the figures of each pool, also for a request that runs during an edit'
   const version = (name: string): string => get('/', 'a.test', `X-Version: ${name}`);
   await site('app', port, [stable]);
   await send(port, 8, get('/'));
+  held = Promise.withResolvers();
   const running = world.ask(port, get('/held'));
   const response = await held.promise;
   await site('app', port, [two, stable]);
