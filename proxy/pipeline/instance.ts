@@ -186,21 +186,21 @@ export class PipelineInstance implements RunningFlow {
 
   /** Another instance with the same filters, which counts its own requests. The caller must release() it once. */
   copy(): PipelineInstance {
-    const { name, identity, title, nodes, data, now, hash, identifyingFilters, outlook, maxBodySize } = this;
-    const filters = this.filters.map((filter) => filter.retain());
     return new PipelineInstance({
-      name,
-      identity,
-      title,
-      nodes,
-      filters,
-      data,
-      now,
-      hash,
-      identifyingFilters,
-      outlook,
-      maxBodySize,
-    });
+      name: this.name,
+      identity: this.identity,
+      title: this.title,
+      nodes: this.nodes,
+      filters: this.filters.map((filter) => filter.retain()),
+      data: this.data,
+      now: this.now,
+      hash: this.hash,
+      identifyingFilters: this.identifyingFilters,
+      outlook: this.outlook,
+      maxBodySize: this.maxBodySize,
+      userHeaders: this.userHeaders,
+      identifiesClients: this.identifiesClients,
+    } satisfies Required<PipelineParts>);
   }
 
   /** The version of `pool` for this instance's requests. Undefined if that is still the current version. */

@@ -16,7 +16,9 @@ type Headers = Readonly<Record<string, string>>;
 const [port, ingressPort, gatewayPort] = [await reservePort(), await reservePort(), await reservePort()];
 /** The values of `X-Tenant` that the authentication server has got. */
 let asked: unknown[] = [];
+const held = Promise.withResolvers<() => void>();
 const app = await serveLocally(({ url, headers }, response) => {
+  if (url === '/held') return held.resolve(() => response.end('{}'));
   if (url?.startsWith('/verify') === true) {
     asked.push(headers['x-tenant']);
     response.writeHead(
@@ -192,6 +194,24 @@ it('keeps the user whom an earlier pipeline of the route has verified', async ()
   expect(await arriving('/', { ...ada, 'X-AUTH-USER': 'admin' }, ingressPort, 'both')).toMatchObject({
     'x-auth-user': 'ada',
   });
+});
+
+it('still removes them after a pool was edited while a request was running', async () => {
+  const own = await reservePort();
+  const withTimeout = (timeout: string) =>
+    manifest(
+      server('edited', own, [route('/', 'edited')]),
+      object('Pipeline', 'edited', {
+        filters: [...named([lookup('X-Tenant', 'X-Plan')]), { ...proxy, pools: [{ ...proxy.pools[0], timeout }] }],
+      }),
+    );
+  await world.write('edited.yaml', withTimeout('1m'));
+  const running = arriving('/held', {}, own);
+  const respond = await held.promise;
+  await world.write('edited.yaml', withTimeout('2m'));
+  respond();
+  await running;
+  expect(await arriving('/', { 'X-Plan': 'gold' }, own)).toEqual({});
 });
 
 it('removes the headers of both routes after a rerouting', async () => {
