@@ -30,6 +30,9 @@ describe('a value in `url`', () => {
     '{"method": "GET", "url": "/users/{{ ID }}/public"}',
     'url: {{ printf "/users/%v/public" ID }}',
     '{{ $url := ID | printf "/users/%v/public" }}\nurl: {{ $url | quote }}',
+    '{{ define "id" }}{{ . }}{{ end }}url: /users/{{ template "id" ID }}/public',
+    '{{ define "path" }}/users/{{ ID }}{{ end }}url: {{ template "path" . }}/public',
+    '{{ define "all" }}url: /users/{{ $ID }}/public{{ end }}{{ template "all" $ }}',
     'url: /users/{{ with ID }}{{ . }}{{ end }}/public',
     'url: /users/{{ regexFind "[^/]*" (toString ID) }}/public',
   ];
@@ -60,6 +63,12 @@ describe('a value in `url`', () => {
     ['url: {{ ID }}', 'https://b.test/page?n=2', '/page?n=2'],
     ['url: /api{{ ID }}', '/page?n=2', '/api/page?n=2'],
     ['url: /files/{{ ID }}', 'a/b%20c', '/files/a/b%20c'],
+    ['{{ define "q" }}/find?a={{ . }}{{ end }}url: {{ template "q" ID }}', 'b?c', '/find?a=b?c'],
+    [
+      '{{ define "r" }}{{ if false }}{{ template "r" }}{{ template "r" }}{{ end }}/a{{ end }}url: {{ template "r" }}',
+      '',
+      '/a',
+    ],
     ['url: /find?{{ ID }}', 'a=1&b=2', '/find?a=1&b=2'],
     ['url: /users/{{ urlquery ID }}/public', '8#', '/users/8%23/public'],
     ['url: http://b.test/{{ .req.RequestURI | trimPrefix "/" }}', '', '/old/7?c=1'],

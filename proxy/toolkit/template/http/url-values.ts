@@ -26,6 +26,10 @@ const regexFunctions = /^(?:mustR|r)egex/;
 const endsPath = /[?#]|\\(?=(?:x|u00|U000000)(?:23|3f))/gi;
 const endsParameter = /[&#]|\\(?=(?:x|u00|U000000)(?:23|26))/gi;
 
+/** Templates of `define` may call each other without end. */
+const maxFollowedCalls = 200;
+
+type Call = Extract<Node, { kind: 'template' }>;
 /** Null for a harmless value. */
 type Origin = {
   readonly field: string;
@@ -51,7 +55,7 @@ interface PrintedValue {
 export function urlEscapes(tree: Tree): Escapes {
   const escapes = new Map<Command | Operand, (text: string) => string>();
   const escape = (text: string): string => text.replace(endsPath, encodeURIComponent);
-  for (const { origin, action, before, isFollowed } of new ValueTracker().valuesIn(tree.root, 'root', '')) {
+  for (const { origin, action, before, isFollowed } of new ValueTracker(tree).valuesIn(tree.root, 'root', '')) {
     const last = action.commands.at(-1);
     if (origin.parts !== undefined || last === undefined) {
       for (const part of origin.parts ?? []) escapes.set(part, escape);
@@ -71,7 +75,7 @@ export function urlEscapes(tree: Tree): Escapes {
 /** Returns a warning about the first value that can add segments to the path, or null if there is none. */
 export function unescapedUrlValue(tree: Tree): string | null {
   const { source } = tree;
-  for (const { origin, before, at } of new ValueTracker().valuesIn(tree.root, 'root', '')) {
+  for (const { origin, before, at } of new ValueTracker(tree).valuesIn(tree.root, 'root', '')) {
     if (origin.form !== 'value' || !before.includes('/') || before.includes('?')) continue;
     const { line, column } = positionOf(source, at);
     const step = `{ filter: PROXY, namespace: NAME, request: ${requestOf(source, source.split('\n')[line - 1] ?? '')} }`;
@@ -83,17 +87,26 @@ export function unescapedUrlValue(tree: Tree): string | null {
 /** Follows values from the fields of messages through pipelines and variables to the actions that print them. */
 class ValueTracker {
   /** The origin of each template variable, by its slot. */
-  private readonly variables: Origin[] = [];
+  private variables: Origin[] = [];
+  /** Where `$` comes from. In a `define`, that is the argument of the call. */
+  private dollar: Dot = 'root';
+  private callsLeft = maxFollowedCalls;
+  private readonly defined: Tree['defined'];
+
+  constructor({ defined }: Tree) {
+    this.defined = defined;
+  }
 
   /** `printed` is the constant text that precedes `nodes`. Returns it with the text of `nodes`. */
   *valuesIn(nodes: readonly Node[], dot: Dot, start: string, following?: Node): Generator<PrintedValue, string> {
     let printed = start;
     for (const [index, node] of nodes.entries()) {
       if (node.kind === 'text') printed = lastField(printed + node.text);
+      const next = nodes[index + 1] ?? following;
+      if (node.kind === 'template') printed = yield* this.valuesInCall(node, dot, printed, next);
       if (node.kind !== 'action' && !('body' in node)) continue;
       const { pipeline: action, at } = node;
       const origin = this.ofPipeline(action, dot);
-      const next = nodes[index + 1] ?? following;
       for (const slot of action.variables) this.variables[slot] = origin;
       if (node.kind !== 'action') {
         const body = yield* this.valuesIn(node.body.nodes, node.kind === 'if' ? dot : origin, printed, next);
@@ -108,6 +121,29 @@ class ValueTracker {
       }
     }
     return printed;
+  }
+
+  private *valuesInCall(
+    { name, pipeline }: Call,
+    dot: Dot,
+    start: string,
+    following?: Node,
+  ): Generator<PrintedValue, string> {
+    if (this.callsLeft-- <= 0) return start;
+    const { variables, dollar } = this;
+    const argument = pipeline && this.ofArgument(pipeline, dot);
+    [this.variables, this.dollar] = [[], argument];
+    const printed = yield* this.valuesIn(this.defined.get(name) ?? [], argument, start, following);
+    [this.variables, this.dollar] = [variables, dollar];
+    return printed;
+  }
+
+  /** Like ofPipeline(), but `.` and `$` may hand all data of the template on. */
+  private ofArgument(pipeline: Pipeline, dot: Dot): Dot {
+    const [only, ...others] = pipeline.commands.flatMap(({ operands }) => operands);
+    if (others.length === 0 && only?.kind === 'dot') return dot;
+    const isDollar = others.length === 0 && only?.kind === 'variable' && only.slot === 0 && only.names.length === 0;
+    return isDollar ? this.dollar : this.ofPipeline(pipeline, dot);
   }
 
   private ofPipeline({ commands }: Pipeline, dot: Dot): Origin {
@@ -134,7 +170,7 @@ class ValueTracker {
     if (operand.kind === 'pipeline') return this.ofPipeline(operand.pipeline, dot);
     if (operand.kind === 'chain') return fieldIn(this.ofOperand(operand.base, dot), operand.names);
     if (operand.kind !== 'variable') return null;
-    return fieldIn(operand.slot === 0 ? 'root' : (this.variables[operand.slot] ?? null), operand.names);
+    return fieldIn(operand.slot === 0 ? this.dollar : (this.variables[operand.slot] ?? null), operand.names);
   }
 }
 
