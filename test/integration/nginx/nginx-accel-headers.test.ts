@@ -47,6 +47,7 @@ beforeAll(async () => {
     cache('deaf', 'proxy_cache_valid 200 1h; proxy_ignore_headers Cache-Control X-Accel-Expires;'),
     cache('any', 'proxy_cache_valid 404 0; proxy_cache_valid any 1h;'),
     cache('stated', ''),
+    cache('pragma', 'proxy_cache_valid 200 1h; proxy_no_cache $http_pragma;'),
     site('unbuffered', { 'configuration-snippet': 'proxy_cache pages; proxy_cache_valid 200 1h;' }),
   ];
   gateway = await startNginxWorld(objects, { 'nginx-snippets': 'true' });
@@ -148,6 +149,12 @@ describe('a cache of a snippet', () => {
     ['unbuffered', {}],
   ])('of %s does not store a response with %j', async (host, headers, status) => {
     expect(await stores(host, headers, status)).toBe(false);
+  });
+
+  it('gives nobody else the response to a request that `proxy_no_cache` names', async () => {
+    const ask = async (...headers: string[]) => (await gateway.ask('pragma', '/', ...headers)).body;
+    const [own, first, second] = [await ask('Pragma: no-cache'), await ask(), await ask()];
+    expect([first === own, first === second]).toEqual([false, true]);
   });
 
   it('asks the application for each download', async () => {

@@ -104,6 +104,8 @@ function cacheOf(block: Block): PoolFields {
   reader.differs(directive, 'uses the memory cache, which is stricter about requests with cookies or credentials');
   const stale = block.setting('proxy_cache_use_stale')?.args ?? [];
   const lifetime = lifetimeOf(block);
+  // The response to a request that `proxy_no_cache` names must not reach other requests, so it gets a key of its own.
+  const varying = [...key, ...used('proxy_no_cache').filter((name) => name !== 'http_upgrade')];
   const memoryCache: PoolFields['memoryCache'] = {
     ...lifetime,
     ...(ignores(block, 'Cache-Control') && 'expiration' in lifetime ? { ignoreServerCacheControl: true } : {}),
@@ -111,7 +113,7 @@ function cacheOf(block: Block): PoolFields {
     nginxHeaders: nginxCacheHeaders.filter((name) => !ignores(block, name)),
     ignoreClientCacheControl: exceptions.every((one) => one === '$http_upgrade'),
     keyHeaders: [
-      ...new Set(key.map((name) => (name.startsWith('http_') ? name.slice(5).replaceAll('_', '-') : 'cookie'))),
+      ...new Set(varying.map((name) => (name.startsWith('http_') ? name.slice(5).replaceAll('_', '-') : 'cookie'))),
     ],
     ...(stale.includes('updating') ? { staleWhileRevalidate: staleTime } : {}),
     ...(stale.some((one) => one !== 'updating' && one !== 'off') ? { staleIfError: staleTime } : {}),
