@@ -10,6 +10,7 @@ import { missingRemedies } from '#operator/compile/pipelines/values.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
 import type { Statement } from '#proxy/common/contract/diagnostics.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import { notFound, about } from '#operator/compile/tenancy/references.ts';
 
 export interface MissingValue extends Statement {
@@ -23,6 +24,8 @@ export interface Environment {
   /** Inputs of the objects that it was read from. */
   readonly inputs: readonly string[];
   readonly missing: readonly MissingValue[];
+  /** The keys of `envFrom` that are not text. The function may not need them, as with a keystore beside its password. */
+  readonly skipped: readonly MissingValue[];
 }
 
 type ValueKind = 'Secret' | 'ConfigMap';
@@ -37,6 +40,7 @@ export function environmentOf(
   const secretEnv = new Set<string>();
   const inputs: string[] = [];
   const missing: MissingValue[] = [];
+  const skipped: MissingValue[] = [];
   const isUnread = (kind: ValueKind, name: string): boolean => {
     const placeholder = placeholderFor(read, owner, { kind, namespace, name });
     if (placeholder !== null) env.set(placeholder, '');
@@ -50,8 +54,12 @@ export function environmentOf(
     const found = find(read, kind, namespace, reference.name);
     if (found !== null && found.object !== null) {
       inputs.push(found.source.inputs);
-      for (const key of keysOf(found.object)) env.set(prefix + key, textIn(found.object, key) ?? '');
-      if (kind === 'Secret') for (const key of keysOf(found.object)) secretEnv.add(prefix + key);
+      for (const key of keysOf(found.object)) {
+        const text = textOf(valueIn(found.object, key) ?? '', { kind, namespace, name: reference.name, key });
+        if (typeof text !== 'string') skipped.push({ path: `spec.envFrom[${index}]`, ...text });
+        else env.set(prefix + key, text);
+        if (kind === 'Secret' && typeof text === 'string') secretEnv.add(prefix + key);
+      }
     } else if (reference.optional !== true) {
       missing.push({ path: `spec.envFrom[${index}]`, ...absent(kind, namespace, reference.name) });
     }
@@ -60,29 +68,32 @@ export function environmentOf(
     const reference = valueFrom.secretKeyRef ?? valueFrom.configMapKeyRef;
     const kind = valueFrom.secretKeyRef === undefined ? 'ConfigMap' : 'Secret';
     if (reference !== undefined && isUnread(kind, reference.name)) continue;
-    const found =
-      reference === undefined ? { text: value, inputs: '' } : entryOf(read, kind, { ...reference, namespace });
-    if ('text' in found) {
-      inputs.push(found.inputs);
-      env.set(name, found.text);
-      if (kind === 'Secret') secretEnv.add(name);
-    } else if (reference?.optional !== true) {
-      missing.push({ path: `spec.env[${index}].valueFrom`, ...found.fault });
+    if (reference === undefined) {
+      inputs.push('');
+      env.set(name, value);
+      continue;
     }
+    const found = entryOf(read, kind, { ...reference, namespace });
+    if ('fault' in found && reference.optional === true) continue;
+    const text = 'fault' in found ? found.fault : textOf(found.base64, { ...reference, kind, namespace });
+    if ('inputs' in found) inputs.push(found.inputs);
+    if (typeof text !== 'string') missing.push({ path: `spec.env[${index}].valueFrom`, ...text });
+    else env.set(name, text);
+    if (kind === 'Secret') secretEnv.add(name);
   }
-  return { env: Object.fromEntries(env), secretEnv: [...secretEnv].toSorted(), inputs, missing };
+  return { env: Object.fromEntries(env), secretEnv: [...secretEnv].toSorted(), inputs, missing, skipped };
 }
 
-/** The text under one key of a Secret or ConfigMap. */
+/** The value under one key of a Secret or ConfigMap. */
 export function entryOf(
   read: Reader,
   kind: ValueKind,
   { namespace, name, key }: { readonly namespace: string; readonly name: string; readonly key: string },
-): { readonly text: string; readonly base64: string; readonly inputs: string } | { readonly fault: Statement } {
+): { readonly base64: string; readonly inputs: string } | { readonly fault: Statement } {
   const found = find(read, kind, namespace, name);
   if (found === null || found.object === null) return { fault: absent(kind, namespace, name) };
   const base64 = valueIn(found.object, key);
-  if (base64 !== null) return { text: Buffer.from(base64, 'base64').toString(), base64, inputs: found.source.inputs };
+  if (base64 !== null) return { base64, inputs: found.source.inputs };
   const message = `${kind} ${namespace}/${name} has no key ${JSON.stringify(key)}; add it or correct the name`;
   return { fault: about(`${kind}/${namespace}/${name}`, message) };
 }
@@ -97,7 +108,10 @@ function keysOf(object: TypedObject<ValueKind>): string[] {
   );
 }
 
-function textIn(object: TypedObject<ValueKind>, key: string): string | null {
-  const base64 = valueIn(object, key);
-  return base64 === null ? null : Buffer.from(base64, 'base64').toString();
+function textOf(
+  base64: string,
+  { kind, namespace, name, key }: ObjectKey & { readonly key: string },
+): string | Statement {
+  const text = tryFileText(Buffer.from(base64, 'base64'), `key ${JSON.stringify(key)} of ${kind} ${namespace}/${name}`);
+  return typeof text === 'string' ? text : about(`${kind}/${namespace}/${name}`, text.message);
 }

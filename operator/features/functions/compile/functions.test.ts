@@ -393,6 +393,20 @@ describe('the environment of an inline function', () => {
     expect(JSON.stringify([...units.values()].filter(({ unit }) => unit.kind !== 'function'))).not.toContain('s3cret');
   });
 
+  it('never has a changed byte: the revision does not run if `env` is not text, and `envFrom` skips such a key', () => {
+    const binary = Buffer.from('sésame', 'latin1').toString('base64');
+    const ofEnv = compiled([...objects, rawObject('Secret', 'keys', { data: { token: binary } })]);
+    expect([ofEnv.codes('a'), ofEnv.paths('a')[0]?.pipeline]).toEqual([['ValueNotFound'], null]);
+    const ofAll = compiled([
+      ...objects,
+      rawObject('Secret', 'keys', { stringData: { token: 's' } }),
+      rawObject('Secret', 'none', { data: { STORE: binary, PASSWORD: base64('p') } }),
+    ]);
+    expect([ofAll.codes('a'), Object.keys(ofAll.content('function', 'default/a-00001')?.env ?? {}).toSorted()]).toEqual(
+      [['SuspiciousValue'], ['APP_COLOR', 'APP_MODE', 'PASSWORD', 'TOKEN']],
+    );
+  });
+
   it('is never taken from another namespace, and the revision does not run without it', () => {
     const { names, codes, paths } = compiled([
       ...objects,

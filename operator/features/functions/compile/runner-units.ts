@@ -29,9 +29,11 @@ type InlineFunction = TypedObject<'FunctionSpec'>;
 /** A revision whose environment is incomplete has no unit, because it could rely on a missing value to check its callers. */
 export function runnerUnits(read: Reader, object: InlineFunction, { origin, inputs }: Source): Output {
   const { namespace, spec } = object;
+  const { missing, skipped } = environmentOf(read, object, spec);
   const diagnostics = [
     ...sourceFindings(read, object),
-    ...environmentOf(read, object, spec).missing.map((one) => diagnostic('ValueNotFound', origin, one.path, one)),
+    ...missing.map((one) => diagnostic('ValueNotFound', origin, one.path, one)),
+    ...skipped.map((one) => diagnostic('SuspiciousValue', origin, one.path, prefixed('a variable is not set: ', one))),
   ];
   if (spec.state === 'stopped') return { units: [], diagnostics };
   const revisions = revisionsOf(read, object);

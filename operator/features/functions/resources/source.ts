@@ -1,6 +1,7 @@
 // Turns the code in a ConfigMap or a file into the `source` of a revision.
 
 import { isBundle } from '#proxy/common/contract/bundled-code.ts';
+import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { codeFault } from './code.ts';
 import { maxCodeLength } from './template.ts';
@@ -15,7 +16,9 @@ export function inlineSource(inline: string): ReadSource {
 
 export function storedSource(base64: string): ReadSource {
   const bytes = Buffer.from(base64, 'base64');
-  return isBundle(bytes) ? { gzip: base64 } : inlineSource(bytes.toString());
+  if (isBundle(bytes)) return { gzip: base64 };
+  const code = tryFileText(bytes, 'the code');
+  return typeof code === 'string' ? inlineSource(code) : code.message;
 }
 
 /** `spec`: that of the File object, which only a folder has. */
