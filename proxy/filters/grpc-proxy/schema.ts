@@ -201,7 +201,7 @@ function checkForward({ loadBalance, standby }: GrpcPool, path: string): PoolFin
     return [
       [
         `${path}.loadBalance.forwardTo`,
-        "`forwardTo` lists no servers; list those that clients may reach, or write `['*:*']` for every server",
+        "`forwardTo` lists no servers; list those that clients may reach, or write `['*:9001']` for every server on that port",
         'InvalidPool',
       ],
     ];
