@@ -23,7 +23,7 @@ import { targetingCell } from './pipelines/global-filters.ts';
 import { pipelineCell } from './pipelines/pipelines.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
 import { serverCell } from './routes/routes.ts';
-import { ownPathsInput } from './pipelines/own-paths.ts';
+import { ownPathsInput, secretPathInputs } from './pipelines/own-paths.ts';
 import { clusterDomainInput } from './upstreams/cluster-names.ts';
 import { areaClaims } from './tenancy/areas.ts';
 import { holderCell } from './tenancy/holders.ts';
@@ -98,6 +98,7 @@ export function createCompiler(options: CompilerOptions): Compiler {
   }
 
   const fileReaders = new FileReaders(kinds);
+  const setSecretPath = secretPathInputs(graph);
   /** The last change of each input that is not parsed, so that a later change can be undone. */
   const unparsed = new Map<string, CompileChange>();
   const setInputs = (change: CompileChange, key: string): void => {
@@ -109,6 +110,7 @@ export function createCompiler(options: CompilerOptions): Compiler {
     }
     if (kind === fileKind) {
       graph.set(namedFiles, key, spec);
+      setSecretPath(key, spec);
       const object = fileReaders.setFile(key, spec);
       return object === undefined ? undefined : take({ type: 'upsert', object });
     }

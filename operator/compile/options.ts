@@ -9,7 +9,7 @@ import type { BugHandler } from './bugs.ts';
 import type { FleetSettings } from './listeners/fleet.ts';
 import { type Provided, type InputKind, Graph, type CellKind } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
-import type { OwnPaths } from '#proxy/common/contract/units/units.ts';
+import type { OwnPaths } from '#proxy/common/contract/units/own-paths.ts';
 import type { Tenancy } from './tenancy/options.ts';
 import type { RecordShard } from './tenancy/record.ts';
 

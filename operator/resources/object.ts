@@ -12,9 +12,9 @@ export interface ObjectKey {
 export type FileValue =
   /**
    * The content in base64, and the absolute path. If bundling failed, `error` says why, and the content is code that
-   * throws.
+   * throws. `secretPath` is the path with links resolved, if the file holds keys or passwords.
    */
-  | { readonly data: string; readonly path: string; readonly error?: string }
+  | { readonly data: string; readonly path: string; readonly error?: string; readonly secretPath?: string }
   /** What is wrong, as the end of a sentence about the file, and what to do. */
   | { readonly fault: string; readonly remedy: string };
 

@@ -61,6 +61,8 @@ export interface FileReference {
   /** The path as written in the object. */
   readonly file: string;
   readonly code: SourceUse['code'];
+  /** False for code, and for fields that take nothing from a Secret, such as an OpenAPI document. */
+  readonly mayBeSecret?: boolean;
   /** A folder that a filter serves. `file` then has a slash appended. */
   readonly isFolder?: true;
 }
@@ -76,8 +78,13 @@ export function fileReferences({ kind, spec }: RawObject, kinds: Kinds): readonl
   });
   if (uses.length + folders.length === 0) return [];
   const codes = new Map(uses.map(({ source, code }) => [source.file, code]));
+  const secrets = new Set(
+    uses.filter(({ holder, code }) => holder !== 'ConfigMap' && !code).map(({ source }) => source.file),
+  );
   return [
-    ...[...codes].flatMap(([file, code]) => (file === undefined ? [] : [{ file, code }])),
+    ...[...codes].flatMap(([file, code]) =>
+      file === undefined ? [] : [{ file, code, mayBeSecret: secrets.has(file) }],
+    ),
     ...[...new Set(folders)].map((file) => ({ file, code: undefined, isFolder: true as const })),
   ];
 }

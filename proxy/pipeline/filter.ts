@@ -12,7 +12,7 @@ import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { OwnPaths } from '#proxy/common/contract/units/units.ts';
+import type { OwnPaths } from '#proxy/common/contract/units/own-paths.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
 import type { SourcedText, ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -303,6 +303,8 @@ export interface FilterScope {
   readonly fileRoots: readonly string[] | null;
   /** What the operator and the proxy run from, which no filter may serve. */
   readonly ownPaths: OwnPaths;
+  /** The spec is the result of the schema's `asCopy`, and differs from what the user has written. */
+  readonly isCopy: boolean;
   /** Sends each request to the server in its authority, and tunnels CONNECT. Only while `create` runs. */
   forwarder(settings: ForwarderSettings): Forwarder;
   /**

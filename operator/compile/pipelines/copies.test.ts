@@ -20,13 +20,18 @@ type Node = string | { filter?: string; parallel?: object; jumpIf?: object; name
 const call = { filter: 'call', namespace: 'user' };
 const onFailure = (filter: string, result: string, target: string) => ({ filter, jumpIf: { [result]: target } });
 
-/** The value of `sync` that proxies get for the filter `kafka`. They wait unless it is false. */
-function compiledSync(kind: string, spec: Record<string, unknown>): unknown {
+function compiledFilter(kind: string, spec: Record<string, unknown>) {
   const compiler = createCompiler({ portMode: 'files' });
   compiler.update([{ type: 'upsert', object: rawObject(kind, 'a', spec) }]);
   const [filter] = [...compiler.units().values()].flatMap(({ unit }) =>
     unit.kind === 'pipeline' ? unit.content.filters.filter(({ name }) => name === 'kafka') : [],
   );
+  return filter;
+}
+
+/** The value of `sync` that proxies get for the filter `kafka`. They wait unless it is false. */
+function compiledSync(kind: string, spec: Record<string, unknown>): unknown {
+  const filter = compiledFilter(kind, spec);
   return filter === undefined ? 'refused' : filter.spec['sync'];
 }
 
@@ -64,6 +69,12 @@ it.each<[string, Node[]]>([
   ['an earlier Mock ends the requests that it answers', ['mock', 'kafka']],
 ])('does not wait for Kafka if %s', (_, nodes) => {
   expect(compiledSync('Pipeline', pipelineOf(nodes))).toBe(false);
+});
+
+it('tells proxies whether the user has chosen not to wait, because MQTT messages wait otherwise', () => {
+  const written = pipelineOf(['kafka'], { kafka: { ...kafka, sync: false } });
+  const marks = [pipelineOf(['kafka']), written].map((spec) => compiledFilter('Pipeline', spec)?.isCopy);
+  expect(marks).toEqual([true, undefined]);
 });
 
 it('does not wait after a route has been served', () => {

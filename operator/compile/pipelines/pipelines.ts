@@ -312,7 +312,8 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
     const [filter, content] = [known.get(name), filters.find((one) => one.name === name)];
     if (filter?.schema.asCopy === undefined || content === undefined) continue;
     known.set(name, { ...filter, spec: filter.schema.asCopy(filter.spec) });
-    content.spec = filter.schema.asCopy(content.spec);
+    const copying = filter.schema.asCopy(content.spec);
+    if (copying !== content.spec) Object.assign(content, { spec: copying, isCopy: true });
   }
   const written = { flow: nodes, names: [...results.keys()], filters: known };
   const flowErrors = [...flow.diagnostics, ...bearerErrors(written, { object, path })];

@@ -78,6 +78,7 @@ function folderOf({ location }: RawObject): string {
 interface Target {
   readonly absolute: string;
   readonly code: FileReference['code'];
+  readonly mayBeSecret: boolean;
   /** For a folder to serve: its path as written. */
   readonly folder: string | undefined;
 }
@@ -197,8 +198,8 @@ class NamingSource implements ObjectSource {
       const after = new Map<string, Target>();
       if (event.type === 'upsert') {
         const folder = path.resolve(this.root, folderOf(event.object));
-        for (const { file, code, isFolder } of filesOf(event.object, this.kinds))
-          after.set(file, { absolute: path.resolve(folder, file), code, folder: isFolder && file });
+        for (const { file, code, isFolder, mayBeSecret = false } of filesOf(event.object, this.kinds))
+          after.set(file, { absolute: path.resolve(folder, file), code, mayBeSecret, folder: isFolder && file });
       }
       if (after.size === 0) this.byOwner.delete(owner);
       else this.byOwner.set(owner, after);
@@ -325,7 +326,7 @@ function leaves(root: string, file: string, absolute: string): boolean {
 }
 
 function idOf(target: Target | undefined): string {
-  return `${target?.code} ${target?.folder} ${target?.absolute}`;
+  return `${target?.code} ${target?.mayBeSecret} ${target?.folder} ${target?.absolute}`;
 }
 
 /** Packages are only polled, because they have many folders. */

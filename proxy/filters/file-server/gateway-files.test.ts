@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -24,6 +25,39 @@ it('hides the manifests that the gateway runs from, and serves the data beside t
   });
   const statuses = await Promise.all(['/web.yaml', '/', '/books.json'].map((target) => world.get(port, target)));
   expect(statuses.map(({ status }) => status)).toEqual([403, 200, 200]);
+});
+
+it('hides the keys that any manifest refers to, for as long as it does, and serves public keys and documents', async () => {
+  const port = await reservePort();
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const from = (file: string) => ({ valueFrom: { file } });
+  await using world = await startWorld({
+    manifests: {
+      'site/web.yaml': manifest(
+        server('web', port, [route('/', 'site')]),
+        pipeline('site', [{ name: 'files', kind: 'FileServer', root: '../site' }]),
+      ),
+      'site/users.txt': 'ada:{PLAIN}word',
+      'site/api.json': '{"openapi": "3.1.0", "info": {"title": "a", "version": "1"}, "paths": {}}',
+      'site/key.txt': 'k'.repeat(32),
+      'site/public.pem': publicKey.export({ type: 'spki', format: 'pem' }),
+    },
+  });
+  const statuses = () =>
+    Promise.all(
+      ['/users.txt', '/key.txt', '/public.pem', '/api.json'].map(async (name) => (await world.get(port, name)).status),
+    );
+  expect(await statuses()).toEqual([200, 200, 200, 200]);
+  const logins = pipeline('logins', [
+    { name: 'users', kind: 'Validator', basicAuth: { userFile: 'users.txt' } },
+    { name: 'api', kind: 'OpenAPIValidator', document: from('api.json') },
+    { name: 'key', kind: 'Validator', jwt: { algorithm: 'HS256', secret: from('key.txt') } },
+    { name: 'public', kind: 'Validator', jwt: { algorithm: 'ES256', publicKey: from('public.pem') } },
+  ]);
+  await world.write('site/logins.yaml', manifest(logins));
+  expect(await statuses()).toEqual([403, 403, 200, 200]);
+  await world.remove('site/logins.yaml');
+  expect(await statuses()).toEqual([200, 200, 200, 200]);
 });
 
 it.each([

@@ -3,7 +3,7 @@
 
 import { realpath } from 'node:fs/promises';
 import path from 'node:path';
-import type { OwnPaths } from '#proxy/common/contract/units/units.ts';
+import type { OwnPaths } from '#proxy/common/contract/units/own-paths.ts';
 import { isWithin, type OpenFile } from './root-folder.ts';
 
 /** Includes the copies that editors leave, such as `web.yaml~` and `web.yaml.bak`. */
@@ -23,6 +23,7 @@ export class GatewayFiles {
 
   /** `root` is the real path of the folder that is served. */
   async include(file: OpenFile, root: string): Promise<boolean> {
+    if (this.paths.secrets?.includes(file.place) === true) return true;
     for (const configured of this.paths.state) {
       const state = await realPlace(configured);
       // With `--state-dir .` and `root: public`, the site is not part of the state.

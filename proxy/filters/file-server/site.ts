@@ -239,7 +239,10 @@ interface Described {
 const notFound: Refusal = { status: 404, message: 'file not found', reason: 'there is no such file' };
 const missingAsset: Refusal = { ...notFound, vary: 'Accept' };
 const hidden: Refusal = { status: 403, message: 'access denied', reason: 'the file is hidden' };
-const ofGateway: Refusal = { ...hidden, reason: "the file is one of the gateway's manifests, or in its state folder" };
+const ofGateway: Refusal = {
+  ...hidden,
+  reason: 'the file is a manifest or a key of the gateway, or in its state folder',
+};
 const unsafe: Refusal = {
   status: 400,
   message: 'bad request',

@@ -3,11 +3,13 @@ import { createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { BodyProbe } from '#test/support/harness/body-probe.ts';
 import { FilterBench } from '#test/support/harness/filter-run.ts';
-import { RealTimeDeps } from '#test/support/harness/pipeline-deps.ts';
+import { pipelineText, RealTimeDeps, testContext, testRequest } from '#test/support/harness/pipeline-deps.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { packetSlot } from '#proxy/pipeline/packet.ts';
+import { preparePipeline } from '#proxy/pipeline/pipeline.ts';
 import { SideEffects } from '#proxy/pipeline/side-effects.ts';
 import { Producer } from '#proxy/toolkit/kafka/producer.ts';
 import { kafka } from './filter.ts';
@@ -52,6 +54,22 @@ describe('Kafka', () => {
   it('holds the request by default, until a broker has the message', async () => {
     const run = (await prepare({ sync: undefined })).send('/', post());
     expect([run.result, run.response]).toEqual([null, null]);
+  });
+
+  it.each([
+    [true, 1, true],
+    [true, 0, false],
+    [true, null, false],
+    [false, 1, false],
+  ] as const)('as a copy by default (%s), holds an MQTT message of QoS %s: %s', async (isCopy, qos, isHeld) => {
+    const spec = { backend: [`127.0.0.1:${await reservePort()}`], topic: { default: 'a' }, sync: false };
+    const unit = pipelineText({ filters: [{ name: 'it', kind: 'Kafka', spec, ...(isCopy && { isCopy }) }] });
+    const ctx = testContext(testRequest('/', post()));
+    const who = { clientId: 'car-1', username: '', password: undefined, isBanned: false };
+    if (qos !== null) ctx.set(packetSlot, { type: 'Publish', topic: 'speed', qos, ...who });
+    let hasEnded = false;
+    (await preparePipeline(unit, new RealTimeDeps(kafka))).run(ctx, () => (hasEnded = true));
+    expect(!hasEnded).toBe(isHeld);
   });
 
   it.each([

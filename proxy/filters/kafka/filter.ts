@@ -5,6 +5,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
 import { type Deferred, defineFilter, type RequestContext, type SideEffect } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
+import { packetSlot } from '#proxy/pipeline/packet.ts';
 import type { Message } from '#proxy/toolkit/kafka/brokers.ts';
 import { choice, openQueue } from '#proxy/toolkit/kafka/queue.ts';
 import { isTopic } from '#proxy/toolkit/kafka/topic.ts';
@@ -64,9 +65,10 @@ export const kafka = defineFilter({
             return 'parseErr';
           }
           const message = key === '' ? { value } : { key: Buffer.from(key, 'latin1'), value };
-          const sent =
-            spec.sync !== false ? sendAndWait(ctx, topic, message, queued) : queue.add(topic, message) ? '' : null;
-          if (queued !== undefined && spec.sync === false) queued.isDone = sent !== null;
+          // An MQTT broker acknowledges a message of QoS 1 or 2, even if its pipeline makes no response.
+          const waits = spec.sync !== false || (scope.isCopy && (ctx.get(packetSlot)?.qos ?? 0) > 0);
+          const sent = waits ? sendAndWait(ctx, topic, message, queued) : queue.add(topic, message) ? '' : null;
+          if (queued !== undefined && !waits) queued.isDone = sent !== null;
           if (sent !== null) return sent;
           reject(ctx, full, HeaderList.of(['Retry-After', '1']));
           return 'sendErr';

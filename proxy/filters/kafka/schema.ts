@@ -33,7 +33,7 @@ export const kafkaSchema = defineFilterSchema({
   spec,
   results: ['parseErr', 'sendErr'],
   role: 'forwarder',
-  asCopy: (fields) => ({ ...fields, sync: fields.sync ?? false }),
+  asCopy: (fields) => (fields.sync === undefined ? { ...fields, sync: false } : fields),
   placement: ({ sync }) => ({ sendsCopy: sync === false }),
   access: {
     ...harmless('backend', 'key', 'partitioner', 'sync', 'acks'),

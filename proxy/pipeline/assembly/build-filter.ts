@@ -133,8 +133,9 @@ function upstreamsOf(content: FilterContent, { deps, path }: FilterPlace): Upstr
 const specTexts = new SharedTexts();
 
 /** Everything a filter is built from, except its upstreams. A different text requires a new instance. */
-function textOf({ spec, values, sharedValues, inside, retry }: FilterContent): string {
-  const text = canonicalJson((inside ?? retry) === undefined ? spec : [spec, inside ?? null, retry ?? null]);
+function textOf({ spec, values, sharedValues, inside, retry, ownPaths, isCopy }: FilterContent): string {
+  const extras = [inside, retry, ownPaths, isCopy].map((extra) => extra ?? null);
+  const text = canonicalJson(extras.every((extra) => extra === null) ? spec : [spec, ...extras]);
   if (values === undefined && sharedValues === undefined) return text;
   // The names of shared values include a digest of their content.
   return `${text} ${sha256Hex(canonicalJson([values ?? {}, sharedValues ?? {}]))}`;

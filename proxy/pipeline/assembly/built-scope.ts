@@ -2,7 +2,8 @@
 
 import { eventSeries, meterSeries } from '#proxy/common/contract/filter-schema.ts';
 import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts';
-import type { OwnPaths, PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import type { OwnPaths } from '#proxy/common/contract/units/own-paths.ts';
+import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { pathId, sourceId, type SourcedText, type ValueSource } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -77,6 +78,7 @@ export class BuiltScope implements FilterScope {
   readonly outbound: Outbound;
   readonly fileRoots: readonly string[] | null;
   readonly ownPaths: OwnPaths;
+  readonly isCopy: boolean;
   readonly id: string;
   tenant: string;
   private readonly upstreams: UpstreamsByPath;
@@ -107,7 +109,7 @@ export class BuiltScope implements FilterScope {
   private makeForwarder: ((settings: ForwarderSettings) => Forwarder | undefined) | null;
 
   constructor(
-    { name, kind, inside, retry, consumers, ownPaths }: FilterContent,
+    { name, kind, inside, retry, consumers, ownPaths, isCopy }: FilterContent,
     values: FilterValues,
     { unit, deps, upstreams, former, formerLease, events }: ScopeContext,
   ) {
@@ -125,6 +127,7 @@ export class BuiltScope implements FilterScope {
       ownPaths === undefined && deps.ownPaths !== undefined
         ? deps.ownPaths
         : { ...ownPaths, state: [...(ownPaths?.state ?? []), ...(deps.ownPaths?.state ?? [])] };
+    this.isCopy = isCopy === true;
     this.makeForwarder = (settings) =>
       deps.forwarder?.(`forward/${this.id}`, { ...settings, retry }, inside !== undefined);
     this.startTimer = deps.timer;

@@ -1,6 +1,6 @@
 // Reads one file that an object names. The code of a function or a filter is bundled with its imports.
 
-import { stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { type FileValue, type FolderValue, maxDocumentBytes } from '#operator/resources/named-file.ts';
 import type { FileReference } from '#operator/resources/references.ts';
@@ -38,7 +38,7 @@ export async function findFolder(written: string, besideManifest: string): Promi
 /** `portable`: a filter is bundled with its packages, for proxies that do not have the folder. */
 export async function readNamed(
   root: string,
-  { absolute, code }: { readonly absolute: string; readonly code: FileReference['code'] },
+  { absolute, code, mayBeSecret }: Pick<FileReference, 'code' | 'mayBeSecret'> & { readonly absolute: string },
   portable = false,
 ): Promise<NamedReading> {
   const from = isInside(root, absolute) ? root : path.parse(absolute).root;
@@ -50,6 +50,8 @@ export async function readNamed(
   if (!Buffer.isBuffer(contents)) return unread('cannot be read', contents.message);
   const asItIs = { inputs: own, value: { data: contents.toString('base64'), path: absolute } };
   const isLocalFilter = code === 'filter' && !portable;
+  if (mayBeSecret === true && !isPublicKey(contents.toString('latin1')))
+    return { ...asItIs, value: { ...asItIs.value, secretPath: await realpath(absolute).catch(() => absolute) } };
   if (code === undefined) return asItIs;
   const text = tryFileText(contents);
   // Starting the bundler takes seconds, and Node loads a single file by itself. The bundler reports a file that is not text.
@@ -62,6 +64,11 @@ export async function readNamed(
   // Proxies reject this module, and so keep the previous version of the filter.
   const data = Buffer.from(`throw ${JSON.stringify(result)};`).toString('base64');
   return { inputs, value: { data, path: absolute, error: result } };
+}
+
+/** A site may offer the certificate or the JWKS that a filter reads too. */
+function isPublicKey(text: string): boolean {
+  return /BEGIN (?:CERTIFICATE|(?:RSA )?PUBLIC KEY)|"kty"/.test(text) && !/PRIVATE KEY|"(?:d|k|priv)"\s*:/.test(text);
 }
 
 /** With `paths` or `baseUrl`, what looks like a package can be a file. */

@@ -20,6 +20,7 @@ import { z } from 'zod';
 import { accessLogContent } from './access-log.ts';
 import { brokerContent, listenerMqtt } from './broker-unit.ts';
 import { challengeContent } from './challenge-unit.ts';
+import { ownPaths } from './own-paths.ts';
 import { consumersContent } from './consumers-unit.ts';
 import { flowNode } from './flow.ts';
 import { functionContent } from './function-unit.ts';
@@ -104,7 +105,6 @@ const listenerContent = z.strictObject({
   trustedPeers: strings.optional(),
   /** Peers whose connections begin with a PROXY header. */
   proxyProtocolFrom: strings.optional(),
-  // A proxy that ignored the next three fields would apply IP filters to the load balancer's address.
   /** Peers whose connections may begin with a PROXY header. */
   optionalProxyProtocolFrom: strings.optional(),
   /** Peers that may only state the client's address (router/clients/real-ip.ts). */
@@ -293,10 +293,6 @@ const upstreamRetry = z.strictObject({
   reserve: z.number().int().min(1).optional(),
 });
 
-/** Absolute paths of what a gateway runs from: its file or folder of manifests, and its state folders and token file. */
-const ownPaths = z.strictObject({ manifests: z.string().optional(), state: strings });
-export type OwnPaths = z.infer<typeof ownPaths>;
-
 const pipelineFilter = z.strictObject({
   name: z.string(),
   kind: z.string(),
@@ -314,6 +310,8 @@ const pipelineFilter = z.strictObject({
   inside: strings.optional(),
   /** For a filter that serves files, and must not serve these. Absent in a cluster. */
   ownPaths: ownPaths.optional().meta({ since: 28 }),
+  /** The operator has changed `spec` with `asCopy` of the filter's schema. */
+  isCopy: z.literal(true).optional().meta({ since: 28 }),
   /** For the requests of a forward proxy. */
   retry: upstreamRetry.optional(),
 });
