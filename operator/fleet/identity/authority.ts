@@ -27,8 +27,11 @@ export interface Authority {
   readonly path: string;
   /** Issues a server certificate for these names and the operator's own names. */
   issue(names: readonly string[]): KeyedCertificate;
-  /** A secret that every replica derives independently, distinct for each purpose and CA. */
-  derive(purpose: string): string;
+  /**
+   * A secret that every replica derives independently, distinct for each purpose and CA. With `next`, it is that of the CA
+   * to which a rotation is about to switch, if there is one.
+   */
+  derive(purpose: string, ca?: 'next'): string;
   /** Calls `listener` when the issuing or trusted certificates change. Existing certificates must then be reissued. */
   onChange(listener: () => void): () => void;
 }

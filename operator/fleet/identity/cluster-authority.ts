@@ -110,8 +110,9 @@ class RingKeeper implements ClusterAuthority {
     return { certificate: certificate + links, key };
   }
 
-  derive(purpose: string): string {
-    return derivedFrom(this.keys().ring.issuing, purpose);
+  derive(purpose: string, ca?: 'next'): string {
+    const { issuing, next } = this.keys().ring;
+    return derivedFrom(ca === 'next' ? (next ?? issuing) : issuing, purpose);
   }
 
   onChange(listener: () => void): () => void {

@@ -2,7 +2,7 @@
 // whose class has a login.
 
 import { afterAll, expect, it } from 'vitest';
-import { cronProofKind } from '#operator/features/functions/compile/cron-guard.ts';
+import { cronProofKind, cronTokenOf } from '#operator/features/functions/compile/cron-guard.ts';
 import { redactedUnit } from '#operator/resources/redacted.ts';
 import { globalFilter, keyCheck, ourClass } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
@@ -163,9 +163,15 @@ it('takes cron calls without a token only while the leader sends none', async ()
   const { store } = world.control;
   const [proof] = store.list(cronProofKind);
   if (proof === undefined) throw new Error('the operator has no key');
-  store.apply([{ type: 'upsert', object: { ...proof, spec: { ...proof.spec, isWaived: true } } }]);
+  const spec = { keys: ['issuing', 'next'], isWaived: true };
+  store.apply([{ type: 'upsert', object: { ...proof, spec } }]);
   await soon(() => send('/fn/default/job', { 'X-Trigger': 'cron' })).toBe('/ x-trigger');
   expect(await send('/fn/default/job')).toBe(404);
+  // A new leader calls before the proxies have its units. Its token must not reach the function.
+  for (const one of spec.keys) {
+    const token = cronTokenOf(one, { namespace: 'default', name: 'job' });
+    expect(await send('/fn/default/job', { 'X-Trigger': 'cron', 'Easegress-Cron-Token': token })).toBe('/ x-trigger');
+  }
   store.apply([{ type: 'upsert', object: proof }]);
   await soon(() => send('/fn/default/job', { 'X-Trigger': 'cron' })).toBe(404);
 });

@@ -17,8 +17,8 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 export const cronProofKind = 'CronProof';
 
 export interface CronProof {
-  /** All replicas of the operator have the same key. */
-  readonly key: string;
+  /** The keys whose tokens are accepted. All replicas of the operator have the same. */
+  readonly keys: readonly string[];
   /** The leader is an operator of 0.10.0, whose calls have no token. They must still reach their functions. */
   readonly isWaived: boolean;
 }
@@ -39,8 +39,8 @@ export function guardsCron(read: Reader, object: FunctionObject): boolean {
 }
 
 export interface CronEntrance {
-  /** The fields by which the path for cron calls differs from the path for clients. */
-  readonly fields: Pick<PathContent, 'headers' | 'through'>;
+  /** For each path of cron calls, the fields by which it differs from the path for clients. */
+  readonly paths: readonly Pick<PathContent, 'headers' | 'through'>[];
   readonly units: readonly CompiledUnit[];
 }
 
@@ -48,8 +48,7 @@ export interface CronEntrance {
 export function cronEntranceOf(read: Reader, object: FunctionObject, source: Source): CronEntrance | null {
   const proof = proofFor(read, object);
   if (proof === null) return null;
-  if (proof.isWaived) return { fields: { headers: [{ key: 'X-Trigger', values: ['cron'], regexp: '' }] }, units: [] };
-  const headers = { [cronTokenHeader]: { values: [cronTokenOf(proof.key, object)] } };
+  const headers = { [cronTokenHeader]: { values: proof.keys.map((key) => cronTokenOf(key, object)) } };
   const filters = [
     { name: 'cron-token', kind: validatorSchema.kind, spec: validatorSchema.spec.parse({ headers }) },
     {
@@ -63,8 +62,9 @@ export function cronEntranceOf(read: Reader, object: FunctionObject, source: Sou
   const spec = { flow: [], filters, resilience: [], data: {}, refused: false };
   const { units } = compilePipeline(read, { spec, key, title: key, source, imported: false, path: 'spec' });
   // The token is in the pipeline and not in the condition, because pages and commands show the conditions of paths.
-  const condition = { key: cronTokenHeader, values: [], regexp: '.' };
-  return { fields: { headers: [condition], through: [unit] }, units };
+  const withToken = { headers: [{ key: cronTokenHeader, values: [], regexp: '.' }], through: [unit] };
+  const withoutToken = { headers: [{ key: 'X-Trigger', values: ['cron'], regexp: '' }] };
+  return { paths: proof.isWaived ? [withToken, withoutToken] : [withToken], units };
 }
 
 function proofFor(read: Reader, { spec }: FunctionObject): CronProof | null {

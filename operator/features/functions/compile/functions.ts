@@ -89,7 +89,7 @@ function routeUnits(read: Reader, object: FunctionObject, source: Source, pipeli
     const clients = note === null ? guarded(read, object, entry, [...own, ...pathByName(read, object, base)]) : null;
     // Cron calls skip the filters of the class, because the operator has none of a user's credentials.
     const paths = [
-      ...own.flatMap((path) => (cron === null ? [] : { ...path, ...cron.fields })),
+      ...own.flatMap((path) => cron?.paths.map((fields) => ({ ...path, ...fields })) ?? []),
       ...(clients?.paths ?? []),
     ];
     units.push(...memberRules(read, source, { entry, share, paths }));

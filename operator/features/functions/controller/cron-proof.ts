@@ -7,7 +7,9 @@ import { noMetadata } from '#operator/resources/object.ts';
 import { cronProofKind } from '../compile/cron-guard.ts';
 
 export class CronKey implements Disposable {
+  /** The key for this replica's own calls. */
   value = '';
+  private accepted: readonly string[] = [];
   private isWaived = false;
   private readonly store: Store;
   private readonly stop: (() => void) | undefined;
@@ -16,6 +18,8 @@ export class CronKey implements Disposable {
   constructor(store: Store, authority: Pick<Authority, 'derive' | 'onChange'> | null) {
     const renew = (): void => {
       this.value = authority?.derive('cron calls') ?? randomBytes(32).toString('hex');
+      // Proxies accept the next CA's key in advance, because they learn of the switch later than the leader.
+      this.accepted = [...new Set([this.value, authority?.derive('cron calls', 'next') ?? this.value])];
       this.publish();
     };
     this.store = store;
@@ -34,7 +38,7 @@ export class CronKey implements Disposable {
   }
 
   private publish(): void {
-    const spec = { key: this.value, isWaived: this.isWaived };
+    const spec = { keys: this.accepted, isWaived: this.isWaived };
     const object = { ...noMetadata, kind: cronProofKind, namespace: '', name: 'cron', spec };
     this.store.apply([{ type: 'upsert', object }]);
   }
