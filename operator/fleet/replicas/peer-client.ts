@@ -21,6 +21,8 @@ export interface PeerClientOptions {
   /** Receives the leader's merged result of all proxies' reports. */
   readonly onMessage: (message: FleetMessage) => void;
   readonly onRefreshReply: (session: string, reply: RefreshReply) => void;
+  /** Called when the holder of the Lease has had a stream, and that stream ends. */
+  readonly onLeaderLost: () => void;
   /** PEM. */
   readonly readCa: () => string;
   readonly readToken: () => Promise<string>;
@@ -132,10 +134,12 @@ export class PeerClient implements AsyncDisposable {
     } catch (error) {
       reason = messageOf(error);
     }
+    const wasConnected = this.connected !== '';
     this.link = null;
     this.connected = '';
     if (this.ended.signal.aborted) return;
     if (this.holder !== holder) return this.tryLater(0);
+    if (wasConnected) this.options.onLeaderLost();
     if (this.leader.holder !== holder) this.noteLeader(ownVersion);
     this.counts.failures++;
     this.failures++;

@@ -64,6 +64,16 @@ describe.runIf(isLinux)('replicas', () => {
     expect(seen).toEqual([minor, minor - 1, minor]);
   });
 
+  it('expect a handover when the leader ends their stream', async () => {
+    await using run = new AsyncDisposableStack();
+    const [a, b] = (await replicas(run, 2)) as [Replica, Replica];
+    for (const each of [a, b]) each.election.decide(a.identity, each.identity);
+    await until('the stream is open', () => b.peers.client.connected !== '');
+    expect(b.election.expectedHandovers).toBe(0);
+    await a.listening.disposeAsync();
+    await until('the stream has ended', () => b.election.expectedHandovers === 1);
+  });
+
   it('report that a unit comes from a new spec even if its bytes are the same', async () => {
     await using run = new AsyncDisposableStack();
     const [a, b] = (await replicas(run, 2)) as [Replica, Replica];

@@ -17,8 +17,11 @@ import { peerHandler } from './peer-handler.ts';
 import { RemoteSessions } from './remote-sessions.ts';
 import { FleetReport } from './report.ts';
 
-export interface PeersOptions extends Omit<PeerClientOptions, 'report' | 'onMessage' | 'onRefreshReply'> {
-  readonly election: Pick<Election, 'leading' | 'holder' | 'former' | 'onChange' | 'onHolder'>;
+export interface PeersOptions extends Omit<
+  PeerClientOptions,
+  'report' | 'onMessage' | 'onRefreshReply' | 'onLeaderLost'
+> {
+  readonly election: Pick<Election, 'leading' | 'holder' | 'former' | 'onChange' | 'onHolder' | 'expectHandover'>;
   readonly sessions: Sessions;
   readonly verifier: IdentityVerifier;
   /** Addresses, without a port, of the replicas that are ready now. */
@@ -73,6 +76,7 @@ class ReplicaPeers implements Peers {
       report,
       onMessage: (message) => this.fleet.onMessage(message),
       onRefreshReply: (session, reply) => sessions.find(session)?.sendRefreshReply(reply),
+      onLeaderLost: () => election.expectHandover(),
     });
     this.remote = new RemoteSessions({
       views: sessions.views,

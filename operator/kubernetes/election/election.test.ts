@@ -94,6 +94,21 @@ describe('an election', () => {
     expect(candidates.api.lease?.spec).toMatchObject({ holderIdentity: 'b', leaseTransitions: 1 });
   });
 
+  it('looks often for a released lease, but only for a short time after the leader seemed to stop', async () => {
+    await using candidates = new Candidates();
+    const first = await candidates.join('a');
+    const second = await candidates.join('b', candidates.clock, 1);
+    const third = await candidates.join('c', candidates.clock, 1);
+    third.expectHandover();
+    await candidates.pass(3_000);
+    expect([first.leading, third.leading]).toEqual([true, false]);
+    second.expectHandover();
+    await settle();
+    await first[Symbol.asyncDispose]();
+    await candidates.pass(500);
+    expect([second.leading, third.holder]).toEqual([true, 'a']);
+  });
+
   it("passes the lease on at once when the holder's Pod has terminated", async () => {
     await using candidates = new Candidates();
     const stopped = new FakeClock();

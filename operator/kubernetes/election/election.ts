@@ -3,6 +3,7 @@
 //
 //   candidate ──nobody holds it, its holder's Pod has ended, or nothing was renewed for 15 s──▶ leader ──10 s without a renewal──▶ candidate
 //             looks every 2 … 4.4 s, and when it runs out             renews every 2 s
+//             and more often just after the leader has ended its stream
 //
 // The Lease's timestamps are never compared with our clock. What counts is how long we have observed it unchanged, on
 // the monotonic clock. A leader counts from the start of its last successful renewal, so its ten seconds end before
@@ -49,6 +50,8 @@ const jitter = 1.2;
 /** Caps a Lease's duration at this multiple of ours. A much longer one must have been written by hand. */
 const maxLeaseFactor = 4;
 const releaseMs = 2_000;
+/** The interval of a candidate that expects the Lease to be released. */
+const handoverRetryMs = 200;
 /** Consecutive attempts without a response, while other requests succeed, before that is logged. */
 const enough = 3;
 
@@ -68,6 +71,11 @@ export interface Election extends Leadership, AsyncDisposable {
   onHolder(listener: (holder: string) => void): () => void;
   /** Releases the Lease and stays out for one lease duration. Reacquires it if no other replica has. */
   resign(): void;
+  /**
+   * Call when the leader seems to be shutting down. For the time that a release can take, this candidate then looks at the
+   * Lease more often, because cron triggers miss the times in which no replica leads.
+   */
+  expectHandover(): void;
   /** Resolves after the first attempt to read the Lease, successful or not. */
   readonly looked: Promise<void>;
 }
@@ -112,6 +120,9 @@ class LeaseElection implements Election {
   private askedAbout = '';
   /** Until this time, the Lease is left to other replicas. */
   private resignedUntil = Number.NEGATIVE_INFINITY;
+  private handoverUntil = Number.NEGATIVE_INFINITY;
+  /** Ends the pause between two attempts. */
+  private wake = new AbortController();
   private reportedTrouble = '';
   /** Consecutive attempts without a response while other requests got one. */
   private unanswered = 0;
@@ -150,10 +161,17 @@ class LeaseElection implements Election {
     if (this.leading) this.resignedUntil = this.options.clock.now() + this.times.lease;
   }
 
+  expectHandover(): void {
+    if (this.leading) return;
+    this.handoverUntil = this.options.clock.now() + releaseMs;
+    this.wake.abort();
+  }
+
   /** Releases the Lease, so that the next leader need not wait for it to expire. */
   async [Symbol.asyncDispose](): Promise<void> {
     const held = this.mayWrite() ? this.stored : null;
     this.ended.abort();
+    this.wake.abort();
     await this.running;
     this.stepDown('this process is shutting down');
     if (held !== null) await this.release();
@@ -165,10 +183,13 @@ class LeaseElection implements Election {
     while (!signal.aborted) {
       await this.attempt(signal);
       this.firstLook.resolve();
-      const ms = this.leading ? this.times.retry : this.times.retry * (1 + jitter * random());
+      const retryMs = clock.now() < this.handoverUntil ? handoverRetryMs : this.times.retry;
+      const ms = this.leading ? this.times.retry : retryMs * (1 + jitter * random());
       // Jittered polling alone would be up to 4.4 s late, after an observation that was just as late.
       const left = this.leading ? 0 : Math.ceil(this.runsOutAt - clock.now());
-      await pauseUntilBack(left > 0 ? Math.min(ms, left) : ms, { clock, random, reach: client.reach, signal });
+      this.wake = new AbortController();
+      const waiting = { clock, random, reach: client.reach, signal: this.wake.signal };
+      if (!signal.aborted) await pauseUntilBack(left > 0 ? Math.min(ms, left) : ms, waiting);
     }
     this.firstLook.resolve();
   }

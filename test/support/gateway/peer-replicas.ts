@@ -30,6 +30,7 @@ class Decided {
   leading = false;
   holder = '';
   former = '';
+  expectedHandovers = 0;
   private readonly changes = new Set<(leading: boolean) => void>();
   private readonly holders = new Set<(holder: string) => void>();
 
@@ -41,6 +42,10 @@ class Decided {
   onHolder(listener: (holder: string) => void): () => void {
     this.holders.add(listener);
     return () => this.holders.delete(listener);
+  }
+
+  expectHandover(): void {
+    this.expectedHandovers++;
   }
 
   decide(holder: string, own: string): void {
@@ -69,6 +74,8 @@ export class Replica {
   readonly sessions = new Sessions({ log: silent, build: 'test' });
   readonly peers: Peers;
   readonly port: number;
+  /** Dispose of it to close the streams of the other replicas. */
+  readonly listening = new AsyncDisposableStack();
 
   constructor(run: AsyncDisposableStack, authority: Authority, { host, port, clock }: Place) {
     this.host = host;
@@ -96,7 +103,9 @@ export class Replica {
     const certificate = () => authority.issue([]);
     const address = { host: this.host, port: this.port };
     const { sessions } = this;
-    run.use(await startPushServer({ address, certificate, verifier, sessions, handlers, log: silent }));
+    run
+      .use(this.listening)
+      .use(await startPushServer({ address, certificate, verifier, sessions, handlers, log: silent }));
   }
 
   /** Connects a proxy and sends its hello. The returned function acknowledges everything sent so far. */
