@@ -14,7 +14,7 @@ import { rawObject } from '#test/support/fixtures/objects.ts';
 import { compiledMark, SlowCluster } from '#test/support/harness/slow-cluster.ts';
 import { hasRegoSource, UnitOperator, UnitProxy } from '#test/support/harness/unit-gateway.ts';
 import { fc } from '#test/support/property.ts';
-import { maxWaitMs } from './snapshots.ts';
+import { maxDelayMs, maxWaitMs } from './snapshots.ts';
 
 const sequences = Number(process.env['SEQUENCES'] ?? 25);
 
@@ -231,8 +231,9 @@ async function play(sequence: readonly Step[], isPrompt: boolean): Promise<Set<s
     const earliest = history.states.findIndex((state, index) => index >= position && isStored(state, stored));
     if (earliest === -1) faults.push('the store has a state that was never reported, or has gone back');
     position = Math.max(position, earliest);
-    const oldest = clock.now() - 2 * maxWaitMs;
-    if ((history.states[reached]?.until ?? Infinity) < oldest) faults.push('the store is more than 6 s behind');
+    const storedUntil = history.states[reached]?.until ?? Infinity;
+    if (storedUntil < clock.now() - maxDelayMs) faults.push('the store is more than 20 s behind');
+    const oldest = Math.min(storedUntil, clock.now() - 2 * maxWaitMs);
 
     const isOutdatedIn = (pipeline: string): boolean =>
       stored.some(({ outdated, namespace }) => outdated && pipeline.includes(`/${namespace}/`));
@@ -274,7 +275,7 @@ async function play(sequence: readonly Step[], isPrompt: boolean): Promise<Set<s
   }
 
   cluster.readMs = cluster.buildMs = () => 0;
-  await cluster.pass(12_000);
+  await cluster.pass(maxDelayMs + 6_000);
   expect(faults).toEqual([]);
   expect(isPrompt && seen.has('an input is late')).toBe(false);
   const newest = history.states.at(-1);

@@ -85,7 +85,7 @@ describe('a snapshot', () => {
     cluster.readMs = () => 200;
     for (let n = 0; n < 1_000; n++) cluster.put(secret(`tls-${n}`), ingress(`site-${n}`, { secretName: `tls-${n}` }));
     cluster.put(secret('new'), pipeline('renamed', 'new'), secret('shop'), ingress('shop', { secretName: 'shop' }));
-    const applied = (await after(3_200)).join(', ').split(', ');
+    const applied = (await after(3_600)).join(', ').split(', ');
     expect(applied).toEqual(expect.arrayContaining(['tls-999 unread', 'new one', 'shop one']));
   });
 
@@ -126,6 +126,30 @@ describe('a snapshot', () => {
       await cluster.pass(500);
     }
     expect((await after(0)).join()).toContain('waiting');
+  });
+
+  it.each([
+    ['policies', (n: number) => [withPolicy(`p${n}`, `policy ${n}`)], 20],
+    ['Secrets', (n: number) => [secret(`s${n}`), pipeline(`p${n}`, `s${n}`)], 160],
+  ])('waits longer than 3 s while the %s of a large release keep arriving', async (_, objectsOf, count) => {
+    const { cluster, after } = await started();
+    cluster.readMs = cluster.buildMs = () => 1_000;
+    cluster.put(...Array.from({ length: count }, (_none, n) => objectsOf(n)).flat(), service('last'));
+    await after(8_000);
+    cluster.put(withPolicy('later', 'policy of the next snapshot'));
+    const applied = (await after(6_000)).join();
+    expect(applied).toMatch(/last.*later/);
+    expect(applied).not.toMatch(/unread|still/);
+  });
+
+  it('delays a change by no more than 20 s, however many inputs arrive', async () => {
+    const { cluster, after } = await started();
+    cluster.buildMs = () => 1_000;
+    const policies = (prefix: string) => Array.from({ length: 99 }, (_, n) => withPolicy(prefix + n, prefix + n));
+    cluster.put(...policies('first'), service('a'));
+    await after(3_000);
+    cluster.put(...policies('second'), service('waiting'));
+    expect((await after(20_000)).join()).toContain('waiting');
   });
 
   it('does not wait for a Secret that it drops, or that does not exist', async () => {
@@ -212,11 +236,13 @@ describe('the initial sync', () => {
 });
 
 describe('a Rego policy', () => {
-  it('is awaited for 3 s, together with the Secret that it comes from', async () => {
+  it('is awaited for 3 s after the Secret that it comes from has arrived', async () => {
     const { cluster, after } = await started(withPolicy('guard', 'old'));
-    cluster.readMs = cluster.buildMs = () => 2_000;
+    cluster.readMs = () => 2_000;
+    cluster.buildMs = () => 4_000;
     cluster.put(secret('rego'), withPolicy('guard', { valueFrom: { secretKeyRef: { name: 'rego', key: 'word' } } }));
-    expect(await after(3_000)).toEqual(['rego one, guard, -policy, the policy is still being compiled']);
+    expect(await after(4_900)).toEqual([]);
+    expect(await after(100)).toEqual(['rego one, guard, -policy, the policy is still being compiled']);
     cluster.put(service('later'));
     expect(await after(1_000)).toEqual(['later', 'compiled']);
   });

@@ -4,7 +4,8 @@
 //   watches ─▶ gathered ──cut──▶ prepared: waits for Secrets, ConfigMaps and Rego policies ──ready, or 3 s──▶ store
 //       └──────────────────── addresses of Pods (addresses.ts) ────────────────────────────────────────────▶
 //
-// An input that is missing at the deadline applies as soon as it arrives. Before the initial sync nothing is served, so
+// The 3 s begin anew whenever one of several inputs that edits need arrives, so that a large release on a busy operator
+// closes no route. An input that is missing at the deadline applies as soon as it arrives. Before the initial sync nothing is served, so
 // every change applies at once, and only the event `synced` waits.
 
 import { contain } from '#proxy/common/process/contain.ts';
@@ -26,6 +27,8 @@ export interface SnapshotDeps extends ReferencedDeps {
 
 /** How long a snapshot waits for its inputs. A change may wait for the previous snapshot too, so for twice this time. */
 export const maxWaitMs = 3_000;
+/** The longest delay of a change while inputs keep arriving. */
+export const maxDelayMs = 20_000;
 
 interface Change {
   readonly event: ObjectEvent;
@@ -55,6 +58,10 @@ export class Snapshots implements AsyncDisposable {
   private prepared: Snapshot | null = null;
   /** The Secrets and ConfigMaps that the prepared snapshot waits for. */
   private readonly awaited = new Map<string, Version>();
+  /** The keys in `awaited` whose absence would close a route that is being served. */
+  private readonly urgent = new Set<string>();
+  /** The last deadline that extendWait() has set. */
+  private extendedUntil = Number.NEGATIVE_INFINITY;
   private isOvertaken = false;
   private cancelDeadline: (() => void) | null = null;
   private phase: 'listing' | 'reading' | 'compiling' | 'synced' = 'listing';
@@ -72,6 +79,7 @@ export class Snapshots implements AsyncDisposable {
     this.objects = new AppliedObjects(deps.reading.kinds, (key) => this.referenced.isOutdated(key));
     this.policies = new PolicyBuilds(deps, (event) => {
       this.outbox.push(event);
+      this.extendWait();
       this.advance();
     });
   }
@@ -152,6 +160,7 @@ export class Snapshots implements AsyncDisposable {
     if (awaited?.content !== undefined) {
       this.awaited.delete(key);
       this.policies.take([eventOf(key, awaited.content)]);
+      if (this.urgent.delete(key)) this.extendWait();
     }
     this.noteOvertaking(key);
     const late = this.publish(key);
@@ -189,7 +198,6 @@ export class Snapshots implements AsyncDisposable {
 
   /** Makes the gathered changes the prepared snapshot, or merges them into it. */
   private cut(): void {
-    const { clock } = this.deps;
     const { changes, versions, since } = this.gathering();
     const prepared = (this.prepared ??= { changes: new Map(), versions: new Map(), since });
     for (const [key, version] of versions) this.setVersion(prepared, key, version);
@@ -200,12 +208,26 @@ export class Snapshots implements AsyncDisposable {
     if (this.phase !== 'synced' || (this.awaited.size === 0 && !this.policies.isBusy)) return;
     this.hurry(prepared);
     // Merged changes get the whole wait only while the oldest change allows it, or a tenant could extend it for ever.
-    const waitMs = Math.min(maxWaitMs, prepared.since + 2 * maxWaitMs - clock.now());
+    this.waitUpTo(Math.max(prepared.since + maxWaitMs, this.extendedUntil) + maxWaitMs);
+  }
+
+  /** Call when an input has arrived. Leaves the next snapshot its own wait within `maxDelayMs`. */
+  private extendWait(): void {
+    if (this.prepared === null || this.phase !== 'synced' || (this.urgent.size === 0 && !this.policies.isBusy)) return;
+    const limit = this.prepared.since + maxDelayMs - maxWaitMs;
+    if (this.deps.clock.now() + maxWaitMs <= limit) this.extendedUntil = this.waitUpTo(limit);
+  }
+
+  /** Applies the prepared snapshot after `maxWaitMs`, or at the time `limit` if that is sooner. Returns that deadline. */
+  private waitUpTo(limit: number): number {
+    const { clock } = this.deps;
+    const waitMs = Math.max(0, Math.min(maxWaitMs, limit - clock.now()));
     this.cancelDeadline?.();
-    this.cancelDeadline = clock.timer(Math.max(0, waitMs), () => {
+    this.cancelDeadline = clock.timer(waitMs, () => {
       this.apply();
       this.advance();
     });
+    return clock.now() + waitMs;
   }
 
   /** Fills `awaited`, and returns the contents that the snapshot has already. */
@@ -227,10 +249,12 @@ export class Snapshots implements AsyncDisposable {
    * first, so that they are not stuck behind the certificates of a thousand Ingresses.
    */
   private hurry({ changes }: Snapshot): void {
+    this.urgent.clear();
     for (const [key, { references }] of changes) {
       if (references.length === 0 || this.objects.isNewRoute(key)) continue;
-      for (const reference of references) this.referenced.hurry(reference);
+      for (const reference of references) if (this.awaited.has(reference)) this.urgent.add(reference);
     }
+    for (const reference of this.urgent) this.referenced.hurry(reference);
   }
 
   private apply(): void {
