@@ -103,6 +103,12 @@ describe('the flow of a pipeline', () => {
       ['mock', 'key', 'proxy'],
       [0, 2].map((at) => `FilterNeverRuns filters[${at}]`),
     ],
+    ...['build', 'health'].map((page): [string, string, string[], string[]] => [
+      `a flow that is cut down to \`${page}\``,
+      `key ${page} proxy`,
+      [page, 'END'],
+      [0, 2].map((at) => `FilterNeverRuns filters[${at}]`),
+    ]),
     ['a guard between two servers', 'key proxy backup', [jump('proxy', { timeout: 'END' }), 'key', 'backup'], []],
     ['a guard of packets after Kafka', 'ban kafka', ['kafka', 'ban'], late],
     ['a guard of packets after a lookup', 'ban proxy', ['proxy', 'ban'], []],

@@ -72,8 +72,8 @@ function authenticates(filter: KnownFilter | undefined): boolean {
 /** Whether a fixed response, such as a maintenance page, keeps all requests from the servers of the pipeline. */
 function isOutOfService(all: readonly Visit[], filters: Filters): boolean {
   const isCall = (filter: KnownFilter | undefined): boolean => filter?.schema.role === 'forwarder';
-  const last = all.at(-1)?.filter;
-  const isFixed = last?.schema.answers !== undefined && last.schema.neverPasses?.(last.spec) === true;
+  const { role, folderField, decorates } = all.at(-1)?.filter?.schema ?? {};
+  const isFixed = role === 'responder' && folderField === undefined && decorates === undefined;
   return isFixed && !all.some(({ filter }) => isCall(filter)) && [...filters.values()].some(isCall);
 }
 

@@ -13,8 +13,11 @@ import { filtersAnnotation, resemblesFilters } from './filters-annotation.ts';
 const streamLists = ['allow-ips', 'block-ips'];
 const streamKinds: ReadonlySet<string> = new Set(['TCPRoute', 'UDPRoute', 'TLSRoute']);
 
-/** Other programs, such as monitors, use these names too. They restrict nothing without a further annotation. */
-const commonKeys: ReadonlySet<string> = new Set(['auth-type', 'auth-method', 'auth-secret-type']);
+/** Other programs, such as monitors, use these names too. They refuse no request without a further annotation. */
+const commonKeys = /^(?:auth-(?:type|method|secret-type|.*-headers)|limit-(?:rate.*|burst-multiplier))$/;
+/** The directives by which a snippet of nginx can refuse a request. */
+const refusingDirective =
+  /(?:^|[;{}])\s*(?:deny|internal|return|include|(?:auth|limit|ssl)_\w+|\w+_by_lua\w*|modsecurity\w*)\b/m;
 
 /** The name without its prefix, and whether that prefix resembles ours or that of ingress-nginx. */
 export function splitAnnotation(name: string): { readonly key: string; readonly isMeantForUs: boolean } {
@@ -41,24 +44,27 @@ export function misplacedRestriction(kind: string, name: string, value: string):
   const isStream = streamKinds.has(kind);
   if (kind === 'Service' || isForeign(name) || (isStream && name.startsWith(`${ownGroup}/`))) return null;
   const { key, isMeantForUs } = splitAnnotation(name);
-  const list = isMeantForUs ? nearest(key, streamLists) : null;
-  const ofNginx = restrictionOfNginx(key, isMeantForUs);
+  // A name without a prefix may be anybody's, so `limit-cpu` is not a misspelling of `limit-rpm`.
+  const mayBeMisspelt = isMeantForUs && key !== name;
+  const list = mayBeMisspelt ? nearest(key, streamLists) : (streamLists.find((one) => one === name) ?? null);
+  const ofNginx = restrictionOfNginx(key, mayBeMisspelt);
   if (list === null && ofNginx === null) return null;
   if (isStream) return `use \`${ownGroup}/${list ?? 'allow-ips'}\``;
   if (kind !== 'Ingress') return 'use an `ExtensionRef` filter, or a GlobalFilter with `targetRefs`';
   return `use \`${nginxPrefix}${ofNginx ?? (list === 'block-ips' ? 'denylist' : 'allowlist') + '-source-range'}\``;
 }
 
-/** The annotation of ingress-nginx that `key` stands for, if that one restricts access. A slip only counts in our prefixes. */
-export function restrictionOfNginx(key: string, isMeantForUs: boolean): string | null {
-  const near = isMeantForUs ? nearest(key, catalogue.keys.keys()) : key;
+/** The annotation of ingress-nginx that `key` stands for, if that one restricts access. */
+export function restrictionOfNginx(key: string, mayBeMisspelt: boolean): string | null {
+  const near = mayBeMisspelt ? nearest(key, catalogue.keys.keys()) : key;
   // `proxy-set-headers` is similar to `auth-proxy-set-headers`, but is not a misspelling of it.
-  if (near === null || near.endsWith(`-${key}`) || (!isMeantForUs && commonKeys.has(key))) return null;
+  if (near === null || near.endsWith(`-${key}`) || (!mayBeMisspelt && commonKeys.test(key))) return null;
   return catalogue.keys.get(near)?.protects === true ? near : null;
 }
 
 /** Whether the value restricts nothing, as the allow list of all addresses on the Ingresses of cert-manager. */
 export function isOff(name: string, value: string): boolean {
+  if (/(?:configuration|server)-snippet$/.test(name)) return !refusingDirective.test(value);
   const entries = value.trim().split(/[\s,]+/);
-  return /^(?:|false|off)$/i.test(value.trim()) || (/(?:white|allow)/.test(name) && entries.includes('0.0.0.0/0'));
+  return /^(?:|false|off|0)$/i.test(value.trim()) || (/(?:white|allow)/.test(name) && entries.includes('0.0.0.0/0'));
 }

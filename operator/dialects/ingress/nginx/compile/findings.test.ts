@@ -66,6 +66,23 @@ describe('verdicts on annotations of ingress-nginx', () => {
     expect(codes({ 'easegress.ingress.kubernetes.io/ignore': name })).toBe('');
   });
 
+  it.each([
+    ['limit-cpu', '1', false],
+    ['block-id', '7', false],
+    ['oauth-url', 'https://login.example', false],
+    ['auth-type', 'sso', false],
+    ['allow-ips', '10.0.0.0/8', true],
+    ['ingress.kubernetes.io/limit-rps', '0', false],
+    ['ingress.kubernetes.io/limit-rps', '5', true],
+    ['ingress.kubernetes.io/limit-rate', '500', false],
+    ['ingress.kubernetes.io/configuration-snippet', 'gzip on;\nadd_header X-Frame-Options deny;', false],
+    ['ingress.kubernetes.io/configuration-snippet', 'allow 10.0.0.0/8;\ndeny all;', true],
+    ['example.com/server-snippet', 'location /admin { return 403; }', true],
+  ])('judge %s: %j as a lost restriction: %s', (name, value, isLost) => {
+    const found = findings(nginxIngress('b', {}, { annotations: { [name]: value } })).join();
+    expect(found.includes('InvalidAnnotation')).toBe(isLost);
+  });
+
   it('name the annotation that was meant', () => {
     expect(findings(nginxIngress('b', { 'rewrite-taget': '/' })).join()).toContain(
       'did you mean `nginx.ingress.kubernetes.io/rewrite-target`?',
