@@ -14,7 +14,7 @@ export interface InternalRedirect {
   readonly keepHeaders: (response: PipelineResponse) => void;
 }
 
-/** Only counts while the response has `reroutes`. */
+/** The redirect to follow. It is ignored if a later filter has replaced the response that has `reroutes`. */
 export const internalRedirectSlot = requestSlot<InternalRedirect | null>(null);
 
 /** How many internal redirects have led the request to its current route. */

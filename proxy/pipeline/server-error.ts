@@ -54,9 +54,10 @@ function save({ status, headers }: PipelineResponse): SavedResponse {
 const lifetimeHeader = /(?:cache-control|^surrogate-control|^expires|^x-accel-expires)$/;
 const restriction = /no-store|no-cache|private/i;
 
+/** Undoes what filters have done to make the error a success, or to let it be cached for longer. */
 function restore(response: PipelineResponse, saved: SavedResponse): void {
   const { headers } = response;
-  // Later pipelines have replaced the error, or it was none by its status, as with gRPC.
+  // A later pipeline has replaced the error on purpose, or the error has the status 200, as in gRPC.
   if (saved.status < 400) return;
   if (response.status < 400) Object.assign(response, { status: saved.status, reason: '' });
   const names = new Map([...headers.names, ...saved.headers.names].map((name) => [name.toLowerCase(), name]));

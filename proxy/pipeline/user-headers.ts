@@ -61,6 +61,7 @@ export function removeUserHeaders(headers: HeaderList, stages: Stages, passed: P
         const name = headers.names[at];
         if (name?.length !== normal.length || normalName(name) !== normal) continue;
         const lower = name.toLowerCase();
+        // The client has not sent this value, so a filter of the listener has set it.
         if (passed?.sent.headers.getAll(lower).includes(headers.values[at] ?? '') === false) continue;
         if (isKnownTo([...(passed?.stages ?? []), ...stages.slice(0, stages.indexOf(stage))], normal)) continue;
         // Filters delete a header by its usual spelling, so another spelling would stay among the withheld ones.

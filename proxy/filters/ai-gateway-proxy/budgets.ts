@@ -25,7 +25,7 @@ interface PlannedCall {
 
 interface Payer {
   readonly consumer: Consumer;
-  /** Null if there is no plan left to apply. */
+  /** Null for a consumer without a Plan, and for one whose Plan an earlier filter has applied. */
   readonly plans: PlanLimits | null;
   readonly table: BudgetTable;
 }

@@ -111,7 +111,6 @@ export const rateLimiterSchema = defineFilterSchema({
   role: 'guard',
   placement: ({ policies }) => ({ readsClaims: policies.some(({ limitBy }) => limitBy?.claim !== undefined) }),
   refusals: (limiter) => (limiter.mode === 'log' ? [] : [limiter]),
-  // Proxies that do not know `mode` would enforce the limits.
   selectors: ({ urls }) => urls,
   guesses: { requestratelimiter: '', ratelimit: '', throttle: '' },
   access: rateLimiterAccess,

@@ -116,7 +116,7 @@ export const validatorSchema = defineFilterSchema({
       return [
         ['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2`, `basicAuth` and `claims`'],
       ];
-    // An ignored field must not admit anyone. Alone, a misspelt `claims` leaves a filter without checks, which is refused.
+    // `claims` must be the only check. If it is misspelt, the filter then has no check and is refused, instead of admitting more users.
     if (claims !== undefined && hasOtherChecks)
       return [
         ['claims', '`claims` must be the only check of its filter; move it to a second Validator, or into `jwt`'],

@@ -13,7 +13,7 @@ export type Verdict =
 interface Outcome {
   /** A ticket, or one of `outcomes`. */
   readonly code: number;
-  /** The places that were taken then. */
+  /** How many places were taken when Redis gave this outcome. */
   readonly claimed: number;
   readonly at: number;
 }
@@ -21,18 +21,18 @@ interface Outcome {
 const admitted: Verdict = { state: 'admitted' };
 
 export class KnownCustomers {
-  /** The time of the request that Redis has, or will get with the next renewals. */
+  /** For each admitted customer: the time of the last request that Redis knows of, or that waits in `renewals`. */
   private readonly sessions = new LRUCache<string, number>({ maxSize: roomLimits.knownAdmitted, sizeCalculation: one });
-  /** Apart from the sessions, so that a crowd displaces no admitted customer. */
+  /** Customers who are not admitted. They have their own cache, so that a crowd displaces no admitted customer. */
   private readonly others = new LRUCache<string, Outcome>({ maxSize: roomLimits.knownWaiting, sizeCalculation: one });
-  /** Admitted customers whose requests Redis has not heard of. */
+  /** Admitted customers whose sessions the next calls to Redis must extend. */
   readonly renewals = new Set<string>();
 
   has(customer: string): boolean {
     return this.sessions.has(customer) || this.others.has(customer);
   }
 
-  /** Counts a request of the customer if the session lasts. */
+  /** Whether the customer's session still lasts. If so, this request extends it. */
   isAdmitted(customer: string, sessionMs: number, now: number): boolean {
     const storedAt = this.sessions.get(customer);
     if (storedAt === undefined || now - storedAt >= sessionMs + slackOf(sessionMs)) return false;
@@ -82,7 +82,7 @@ export class KnownCustomers {
   }
 }
 
-/** Redis hears of a customer's requests at most this often, so it keeps a session for this much longer. */
+/** The shortest time between two renewals of a session. To make up for that delay, Redis keeps sessions this much longer. */
 export function slackOf(sessionMs: number): number {
   return Math.min(sessionMs / 10, 60_000);
 }

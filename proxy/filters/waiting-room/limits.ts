@@ -3,7 +3,7 @@
 export const roomLimits = {
   /** In Redis: those who wait, those who are admitted, and those who hold a place. Each has this bound. */
   customers: 5_000_000,
-  /** What one data thread remembers. It looks the others up again. */
+  /** The customers whom one data thread remembers. It asks Redis again about those that it has forgotten. */
   knownAdmitted: 100_000,
   knownWaiting: 150_000,
   /** Requests of one data thread that wait for Redis. */
@@ -17,7 +17,7 @@ export const roomLimits = {
   pollMs: 1000,
   /**
    * A new sale gives no place away for this long. If it is only new because Redis has lost its data, the proxies that
-   * remember it report their count meanwhile. So this is a timeout and a poll.
+   * remember it report their count meanwhile, which takes them at most `replyMs` and `pollMs`.
    */
   graceMs: 3000,
 } as const;

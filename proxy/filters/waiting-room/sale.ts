@@ -15,7 +15,7 @@ import { roomLimits } from './limits.ts';
 import { outcomes, stepSize } from './script.ts';
 import { type Rules, SaleStore, type SaleStatus, type StoreReply } from './store.ts';
 
-/** What one filter says of its sale. */
+/** The settings of one filter. Several filters may name the same sale with different settings. */
 export interface SaleSettings {
   readonly rules: Rules;
   readonly server: RedisServer;
@@ -82,6 +82,7 @@ export class Sale {
     const known = this.recall(customer);
     if (this.isAway || this.heldRequests >= roomLimits.heldRequests) return known ?? unavailable;
     if (known === null) return this.hold(this.visit(customer));
+    // Within about three seconds of their turn, customers wait for a fresh status instead of being sent away.
     const front = 100 + (this.rules.perMinute ?? 0) / 20;
     if (known.state !== 'waiting' || known.position > front) return known;
     return this.hold(
@@ -89,7 +90,7 @@ export class Sale {
     );
   }
 
-  /** Resolves when a call that has not begun yet has ended, also if it has failed. */
+  /** Resolves when the next call to Redis has ended, even if it has failed. A call that is in progress does not count. */
   poll(): Promise<void> {
     this.nextPoll ??= Promise.withResolvers();
     this.callWithin(this.calledAt + quickPollMs - this.thread.deps.now());

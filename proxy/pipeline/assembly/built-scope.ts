@@ -274,7 +274,7 @@ export class BuiltScope implements FilterScope {
     if (this.lease.hasEnded) return () => {};
     const cell = cellOf(event, (key, slots) => this.shared(key, slots), this.events.length);
     if (cell === null) return null;
-    // Must match eventSeries(). Filters that name their own events are never in a pipeline that has an identity.
+    // Must match eventSeries(). Only generated pipelines have an `identity`, and their filters name no events of their own.
     const series = `events/${this.id}/${this.kind}`;
     const count = this.countEvent ?? this.deps?.counter?.(series);
     if (count !== undefined) this.nameEvent?.(series, cell, event);

@@ -32,9 +32,9 @@ export interface Policy {
   readonly destinations: readonly Destination[];
   readonly sampleRate: number;
   readonly ignoresParent: boolean;
-  /** Sum of `formatBits`. */
+  /** The header formats in which servers get the trace, as bit flags from `formatBits`. */
   readonly formats: number;
-  /** The format that counts if a request has several. */
+  /** The flag of the format that is read if a request carries its trace in several. */
   readonly preferredFormat: number;
   readonly trustIncoming: boolean;
   /** Milliseconds; infinite if no request is kept for being slow. */

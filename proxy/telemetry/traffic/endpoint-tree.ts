@@ -1,7 +1,7 @@
 // The endpoints of one route, such as `GET /api/orders/*`, each with a meter. They are learnt from the paths of requests.
 //
 // A segment that may be an identifier or a token becomes `*`. So does every segment at a position that has had many
-// values. Only successful requests prove that, and a 404 never adds an endpoint, so a scanner changes no real one.
+// values. Only the values of successful requests count, and a 404 never adds an endpoint, so a scanner changes no real one.
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { methodLabel } from '#proxy/telemetry/metrics/backend-labels.ts';
@@ -39,7 +39,7 @@ export const unroutedRequests = '(no route)';
 const [value, collapsed, rest] = ['*', '**', '…'];
 /** The row of an endpoint takes its name from the route's meter. */
 const noName: MeterName = { kind: 'endpoint', unit: '', part: '', from: '', owner: '', pipeline: '' };
-/** With its nodes, and until a sweep measures its meter. */
+/** The estimated memory of an endpoint with its nodes, and of its meter until a sweep has measured that meter. */
 const [overheadBytes, newMeterBytes] = [600, 900];
 const version = /^v\d{1,2}(?:\.\d{1,2}|[a-z]+\d?)?$/i;
 const slash = 0x2f;

@@ -55,7 +55,7 @@ export interface EndpointRoom {
 export interface Endpoint {
   /** Empty if the endpoint stands for many paths and methods. */
   method: string;
-  /** An OpenAPI template, or a name in brackets, is a text instead. */
+  /** The segments of the path. A text is an OpenAPI template, or a name for many paths such as `(other paths)`. */
   path: readonly string[] | string;
   hasSucceeded: boolean;
   readonly meter: TrafficMeter;

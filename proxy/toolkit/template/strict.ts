@@ -116,7 +116,7 @@ function keepingEmptyList(name: string): Func {
   return { ...definition, call: (...values) => definition.call(...values) ?? [] };
 }
 
-/** A template that relies on a number being ordered against text would order two texts if a client sent `"10000"`. */
+/** Refuses to order a number against a text. If a client quoted the number, as in `"10000"`, the same call would order two texts. */
 function refusingMixedTypes(name: string): Func {
   const definition = functions[name] as Func;
   const call = (...values: unknown[]): unknown => {

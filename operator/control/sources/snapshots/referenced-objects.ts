@@ -124,7 +124,7 @@ export class ReferencedObjects implements Disposable {
     this.reads.hurry(key);
   }
 
-  /** Forgets a version that a later one has replaced. */
+  /** Frees a version of a Secret or ConfigMap that no snapshot will apply, because a newer version has taken its place. */
   drop(key: string, version: Version): void {
     const entry = this.entries.get(key);
     if (entry !== undefined) entry.versions = entry.versions.filter((each) => each !== version);

@@ -69,7 +69,7 @@ const brokerService = z.strictObject({
   pipelines: z.partialRecord(z.enum(packetTypes), unitReference),
   /** Without this and `sqlite`, each proxy uses its own memory. */
   redis: redisStore.optional(),
-  /** The proxy keeps a file in its state folder. An older one must not acknowledge messages that it does not store. */
+  /** The proxy keeps sessions and messages in a file in its state folder. */
   sqlite: z.literal(true).optional(),
 });
 export type BrokerService = z.infer<typeof brokerService>;

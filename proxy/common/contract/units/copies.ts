@@ -4,7 +4,7 @@
 import type { FilterLookup } from '../logins/later-rules.ts';
 import { type NodeContent, nodeName } from './flow.ts';
 
-/** A `helper` prepares a request or adds headers to the response. `other` nodes may decide what the client gets. */
+/** `copy` sends a copy of the request. A `helper` prepares a request or adds headers. `other` may decide what the client gets. */
 type Work = 'copy' | 'helper' | 'other';
 
 /**

@@ -1,6 +1,6 @@
 // Coraza refuses to load a few forms of custom rules that stored objects may have. A blocking
 // firewall with one such line would respond with 503 to every request, so each form is rewritten to one that Coraza loads.
-// The rewritten line has the effect that the original had in those releases.
+// The rewritten line keeps the effect that the author of the stored rule relies on.
 
 import type { Statement } from './seclang.ts';
 

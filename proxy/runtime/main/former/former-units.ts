@@ -17,9 +17,9 @@ import { closedContent, openDigests } from './closed-routes.ts';
 import { RouteDigests } from './route-digests.ts';
 import { linksOf, UnitGraph, type UnitLinks } from './unit-graph.ts';
 
-/** What a change must be applied with, given the units that it fails to build. */
+/** The routes that a change closes or opens again, given the units that it fails to build. */
 export interface Closures {
-  /** By name: the routes whose fate was decided, in the form that must run. */
+  /** By name: the routes that lead to a former unit or did so before, in their closed or open form. */
   readonly units: ReadonlyMap<string, WireUnit>;
   /** Call it once the change has been applied with `units`. */
   commit(): void;
@@ -30,7 +30,7 @@ interface Closed {
   readonly rejection: Rejection;
 }
 
-/** A change, less its rejected units. */
+/** A change without its rejected units, and the graph of units that results from it. */
 interface Step {
   /** By name. A removed unit is undefined. */
   readonly changes: ReadonlyMap<string, AnyUnit | undefined>;
@@ -38,7 +38,7 @@ interface Step {
   /** The links before the change, and the graph after it. */
   readonly running: ReadonlyMap<string, UnitLinks>;
   readonly graph: UnitGraph;
-  /** The former units and all that lead to them, each with such a former unit. */
+  /** Maps each former unit, and each unit that leads to one, to the name of that former unit. */
   readonly leading: ReadonlyMap<string, string>;
 }
 
@@ -67,7 +67,7 @@ export class FormerUnits {
     return Array.from(this.closed.values(), ({ rejection }) => rejection);
   }
 
-  /** As `closedKeys` of UnreadUnits. */
+  /** A digest of each closed route, by which proxies find out whether the others have closed the same routes. */
   get closedKeys(): string[] {
     return Array.from(this.closed.keys(), (name) => shortDigest(`${name} ${this.units.accepted.hashOf(name)}`));
   }

@@ -45,7 +45,7 @@ export class UnitGraph {
     }
   }
 
-  /** These units, and all that lead to one of them. The value is that unit. */
+  /** Maps each target, and each unit from which a request reaches a target, to the name of that target. */
   leadingTo(targets: Iterable<string>): Map<string, string> {
     const found = new Map(Array.from(targets, (name) => [name, name]));
     // The loop also visits the names that it adds.

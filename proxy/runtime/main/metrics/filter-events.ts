@@ -26,7 +26,7 @@ export class FilterEvents {
   private readonly byUnit = new Map<string, ReadonlySet<string>>();
   /** The number of units that use each name. Pipelines that call the same function share a name. */
   private readonly users = new Map<string, number>();
-  /** The names that were offered or given up during the current change. */
+  /** The series that a unit has asked for or given up during the current change. They may be unused after it. */
   private readonly touched = new Set<string>();
   private readonly countersOf: (unit: WireUnit) => readonly Counters[];
 
