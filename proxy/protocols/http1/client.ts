@@ -97,8 +97,9 @@ export class ClientConnection implements WriteOwner {
     socket.on('error', guarded(socket, onError)).on('close', guarded(socket, onClose));
   }
 
-  /** Memory in use, in bytes. */
+  /** Memory in use, in bytes. It is read several times a second, also for thousands of idle connections. */
   get buffered(): number {
+    if (this.exchange === null) return 0;
     return this.parser.buffered + (this.writer?.buffered ?? 0) + (this.held?.length ?? 0);
   }
 

@@ -5,8 +5,11 @@
 
 import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
 
-/** The soft limit, below which nothing is evicted. A connection takes about 8 KB. */
-export const freelyKept = 1024;
+/**
+ * The soft limit, below which nothing is evicted. A connection takes about 8 KB. Browsers send their requests in bursts,
+ * so a few hundred Services need some thousand connections, and opening one costs more CPU than a request.
+ */
+export const freelyKept = 4096;
 /** The hard limit, equal to a single upstream's default. */
 export const maxIdleConnections = 10_240;
 const restMs = 1000;
