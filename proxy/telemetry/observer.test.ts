@@ -59,14 +59,14 @@ function codes(series: SeriesPages, name: string): number[] {
 describe('the observer of requests', () => {
   it('counts for everything that took part, and each upstream call separately', () => {
     const series = createSeries();
-    createObserver(series, null).done(record);
+    createObserver(series).done(record);
     for (const name of names.slice(0, 4)) expect(codes(series, name)).toEqual([0, 0, 0, 0, 0, 1]);
     expect(codes(series, 'upstream/a')).toEqual([1, 0, 0, 0, 0, 1]);
   });
 
   it('counts the error of a request, and the error of a call only if the upstream caused it', () => {
     const series = createSeries();
-    const observer = createObserver(series, null);
+    const observer = createObserver(series);
     observer.done(record);
     const given = { upstream: 'upstream/a', title: '', endpoint: '', status: 0, durationMs: 1 };
     observer.done({ ...record, error: 'ClientAbort', upstreams: [{ ...given, error: 'ClientAbort' }] });
@@ -88,7 +88,7 @@ describe('the observer of requests', () => {
   ])('counts the long streams of a route: %s', (_, type, facts, streams) => {
     const series = createSeries();
     const responseHeaders = HeaderList.of(['Content-Type', type]);
-    createObserver(series, null).done({ ...record, ...facts, responseHeaders });
+    createObserver(series).done({ ...record, ...facts, responseHeaders });
     const { cells, base } = series.handle('rule/a/0');
     expect(cells[base + cell.failure]).toBe(streams);
   });
@@ -100,7 +100,7 @@ describe('the observer of requests', () => {
 
   it('counts nothing for what did not take part', () => {
     const series = createSeries();
-    createObserver(series, null).done({ ...record, owner: '', rule: '', pipeline: '', upstreams: [] });
+    createObserver(series).done({ ...record, owner: '', rule: '', pipeline: '', upstreams: [] });
     for (const name of names.slice(1)) expect(codes(series, name)).toEqual([0, 0, 0, 0, 0, 0]);
   });
 });

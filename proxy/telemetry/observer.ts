@@ -1,10 +1,9 @@
-// Records a finished request: counts it for its listener, owner, route, pipeline, upstreams and error, and writes its
-// access log line. The request path calls it once per request. It costs a few lookups and additions.
+// Records a finished request: counts it for its listener, owner, route, pipeline, upstreams and error, and passes it to
+// the other observers. The request path calls it once per request. It costs a few lookups and additions.
 
 import { slowSeconds } from '#proxy/common/process/metrics/duration-buckets.ts';
 import { addToCell, cell, count, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import { isEventStream } from '#proxy/protocols/exchange/stream-types.ts';
-import type { AccessLog } from '#proxy/telemetry/access-log/access-log.ts';
 import { keepExemplars } from '#proxy/telemetry/metrics/exemplars.ts';
 import { countError, countFailure } from '#proxy/telemetry/metrics/failures.ts';
 import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
@@ -12,17 +11,12 @@ import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/
 /** The alert EasegressRouteSlow counts longer requests as slow, unless they are streams. */
 const slowMs = slowSeconds * 1000;
 
-export function createObserver(
-  series: SeriesPages,
-  log: AccessLog | null,
-  others: readonly RequestObserver[] = [],
-): RequestObserver {
+export function createObserver(series: SeriesPages, others: readonly RequestObserver[] = []): RequestObserver {
   return {
     openRequests: others.find(({ openRequests }) => openRequests !== undefined)?.openRequests,
     done(record) {
       countAll(record, series);
       for (const other of others) other.done(record);
-      log?.add(record);
     },
     packetDone(run) {
       for (const other of others) other.packetDone?.(run);

@@ -36,6 +36,7 @@ import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
 import { slotWanted } from '#proxy/telemetry/metrics/backend-series.ts';
 import { easegressCounter } from '#proxy/telemetry/metrics/easegress-counts.ts';
 import { createObserver } from '#proxy/telemetry/observer.ts';
+import { RecordBatch } from '#proxy/telemetry/record-batch.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import { RequestKeeper } from '#proxy/telemetry/samples/request-keeper.ts';
 import { openBodySpace } from '#proxy/runtime/threads/body-buffer.ts';
@@ -87,13 +88,9 @@ export function assemblePlane(
   const wantSlot = (name: string): void => answer({ type: 'notice', subject: slotWanted, value: name });
   const backends = new BackendCounter(series, { withNginx: start.nginxMetrics === true, wantSlot });
   const responses = new ResponseCounter(series, { countsAll: start.otel?.metrics !== undefined, wantSlot });
-  const observer = createObserver(series, accessLog.lines, [
-    figures.counter,
-    backends,
-    responses,
-    requests,
-    ...optional,
-  ]);
+  // The main thread reads the series at any time, so they are not counted in batches.
+  const batch = new RecordBatch([figures.counter, ...(accessLog.lines ? [accessLog.lines] : [])], runInBackground);
+  const observer = createObserver(series, [batch, backends, responses, requests, ...optional]);
   const clock = { now: () => performance.now(), timer: runContained };
   const connectPolicy = connectPolicyOf(start);
   const tracing = new Tracing(start.tracing, {
@@ -225,6 +222,7 @@ export function assemblePlane(
   return {
     ...bound(plane),
     commit(rejected) {
+      batch.flush();
       plane.commit(rejected);
       arena.dropInherited();
     },
@@ -242,14 +240,15 @@ export function assemblePlane(
     },
     takeTable: (id, table) => tables.take(id, table),
     answers: Object.assign(thread.answers, requests.answers, plane.answers, {
-      traffic: figures.answer,
-      endpoints: figures.endpoints,
-      hostTraffic: figures.hostTraffic,
+      traffic: batch.flushingBefore(figures.answer),
+      endpoints: batch.flushingBefore(figures.endpoints),
+      hostTraffic: batch.flushingBefore(figures.hostTraffic),
     }),
     reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);
       watch?.[Symbol.dispose]();
+      batch.flush();
       await Promise.all([accessLog.close(), tracing.close()]);
       return cut;
     },

@@ -30,7 +30,7 @@ function logged(options: Partial<AccessLogOptions>, ...requests: Partial<Request
   const cells = new SeriesPages(new SharedArrayBuffer(pageBytes)).thread;
   const writer: AccessLogOptions['writer'] = { line: (line) => void lines.push(line.toString()) };
   const log = new AccessLog({ format: 'json', writer, cells, random: () => 0.5, ...options });
-  for (const facts of requests) log.add(record(facts));
+  for (const facts of requests) log.done(record(facts));
   return { lines, sampledOut: cells.cells[cells.base + threadCell.logLinesSampledOut] };
 }
 

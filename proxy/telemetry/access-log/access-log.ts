@@ -8,7 +8,7 @@ import { compileFields, type ExtraFields } from './access-log-extra-fields.ts';
 import { writeJson } from './access-log-json.ts';
 import { LogLine } from './access-log-line.ts';
 import { writeText } from './access-log-text.ts';
-import { lateError, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { lateError, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
 /** `logged` = JSON, because JSON logs share the stream, but text for routes that set their own format. */
 export type AccessLogFormat = 'text' | 'json' | 'logged';
@@ -28,7 +28,7 @@ export interface AccessLogOptions {
 
 const serverErrors: readonly StatusRange[] = [{ from: 500, to: 599 }];
 
-export class AccessLog {
+export class AccessLog implements RequestObserver {
   private readonly options: AccessLogOptions;
   private readonly sampleRate: number;
   private readonly template: string;
@@ -42,7 +42,7 @@ export class AccessLog {
     this.fields = compileFields(options.defaults?.fields ?? {}, '');
   }
 
-  add(record: RequestRecord): void {
+  done(record: RequestRecord): void {
     const { pathLog: path, ownerLog: owner } = record;
     if (record.isLogged === false || (path?.enabled ?? owner?.enabled) === false) return;
     let rate = path?.sampleRate ?? owner?.sampleRate ?? this.sampleRate;

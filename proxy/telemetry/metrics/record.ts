@@ -1,5 +1,6 @@
 // Everything known about one request, for the access log and metrics. The request path fills it in as it goes and
-// passes it to the observer once, when the exchange ends. The observer must not retain it or any of its lists.
+// passes it to the observer once, when the exchange ends, and then leaves it unchanged. An observer may only keep it for a
+// moment, because it refers to the heads of the request and the response.
 
 import type { Diagnosis } from '#proxy/pipeline/diagnosis.ts';
 import type { AccessLogContent } from '#proxy/common/contract/units/access-log.ts';

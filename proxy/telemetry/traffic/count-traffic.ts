@@ -50,7 +50,8 @@ export class TrafficCounter implements RequestObserver {
   done(record: RequestRecord): void {
     const { sample } = this;
     const now = this.table.now(record.endedAt);
-    sample.step = Math.floor(now);
+    // Records arrive in batches, so a packet or a record without `endedAt` may already have begun the next step.
+    sample.step = Math.max(sample.step, Math.floor(now));
     this.setOutcome(record, record.grpcStatus);
     sample.bytesIn = record.bytesIn;
     sample.bytesOut = record.bytesOut;

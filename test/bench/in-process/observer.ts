@@ -62,7 +62,11 @@ async function microsOf({ routes, stats, log }: Setup, file: string): Promise<nu
   );
   // No main thread assigns shared slots here. A series without a slot counts in local memory, which costs the same CPU.
   const backends = new BackendCounter(series, { withNginx: false, wantSlot: () => undefined });
-  const observer = createObserver(series, accessLog.lines, stats ? [counter, backends] : [backends]);
+  const observer = createObserver(series, [
+    ...(stats ? [counter] : []),
+    backends,
+    ...(accessLog.lines ? [accessLog.lines] : []),
+  ]);
   const { cells, base } = series.thread;
   const linesDone = (): number =>
     (cells[base + threadCell.logLines] ?? 0) + (cells[base + threadCell.logLinesDropped] ?? 0);
