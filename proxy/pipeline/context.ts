@@ -220,7 +220,8 @@ export class Context extends SharedStateAccessors implements RequestContext {
   }
 
   private keepNote(note: UpstreamNote): void {
-    this.upstreamNotes ??= [];
+    // Most requests make one call, and push() would allocate room for seventeen.
+    if (this.upstreamNotes === null) return void (this.upstreamNotes = [note]);
     const { length } = this.upstreamNotes;
     if (length < maxTags || (this.shared.workflow !== null && length < maxWorkflowNotes)) this.upstreamNotes.push(note);
   }

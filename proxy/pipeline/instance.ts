@@ -83,6 +83,8 @@ export interface Retirement {
   end(): void;
 }
 
+const noParameters: readonly string[] = [];
+
 export class PipelineInstance implements RunningFlow {
   readonly name: string;
   readonly identity: string | undefined;
@@ -98,6 +100,8 @@ export class PipelineInstance implements RunningFlow {
   readonly caches: boolean;
   readonly edge: Edge | null;
   readonly reroutes: boolean;
+  /** The query parameters from which its filters read credentials. */
+  readonly credentialParameters: readonly string[];
   /** Replaces the default of `clientMaxBodySize` for routes to this pipeline; 0 = the usual default. */
   readonly maxBodySize: number;
   /** Exposed so that the next instance can reuse them. */
@@ -120,6 +124,8 @@ export class PipelineInstance implements RunningFlow {
     this.identifiesClients = parts.identifiesClients ?? false;
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
     this.edge = parts.filters.map(({ instance }) => instance.edge).reduce(prevailingEdge, null);
+    const parameters = parts.filters.flatMap(({ instance }) => instance.credentialParameters ?? []);
+    this.credentialParameters = parameters.length === 0 ? noParameters : parameters;
     this.reroutes = parts.filters.some(({ instance }) => instance.reroutes === true);
     this.maxBodySize = parts.maxBodySize ?? 0;
     this.nodes = parts.nodes;

@@ -41,6 +41,8 @@ export class RuleGroup<T> {
   readonly takesAny: boolean;
   private readonly semantics: OwnerContent['semantics'];
   private exact: Map<string, Listed<Candidate<T>>> | null = null;
+  /** No key of `exact` is longer. Most paths of requests are, and hashing a path costs more than routing it. */
+  private longestExact = 0;
   /** Prefixes. Paths that match everything are under the empty prefix. */
   private prefixes: TrieNode<Candidate<T>> | null = null;
   private expressions: TrieNode<Candidate<T>> | null = null;
@@ -115,7 +117,7 @@ export class RuleGroup<T> {
   }
 
   private visit(search: Search<T>, visitor: Visitor<T>): void {
-    if (this.exact !== null) {
+    if (this.exact !== null && search.text.length <= this.longestExact) {
       const exact = this.exact.get(search.text);
       if (exact !== undefined) scan(exact, search, visitor);
     }
@@ -172,6 +174,7 @@ export class RuleGroup<T> {
   }
 
   private addExact(text: string, candidate: Candidate<T>): void {
+    this.longestExact = Math.max(this.longestExact, text.length);
     addAt((this.exact ??= new Map()), text, candidate, byOrder);
   }
 

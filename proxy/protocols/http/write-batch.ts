@@ -25,12 +25,15 @@ const smallPart = 1024;
 const maxParts = 256;
 /** Larger messages, up to this size, are joined in a buffer that the connections of a thread share. */
 const sharedBytes = 8 * 1024;
+/** TLS would copy the parts of a message together anyway. Up to the size of one record, doing so here is faster. */
+const tlsRecordBytes = 16 * 1024;
 let shared = Buffer.allocUnsafeSlow(sharedBytes);
 
 export class WriteBatch {
   /** Bytes passed to the socket so far. */
   written = 0;
   private readonly socket: Socket;
+  private readonly isTls: boolean;
   private readonly owner: WriteOwner;
   private readonly maxQueued: number;
   private parts: (string | Buffer)[] = [];
@@ -45,6 +48,7 @@ export class WriteBatch {
 
   constructor(socket: Socket, owner: WriteOwner, maxQueued = 64 * 1024) {
     this.socket = socket;
+    this.isTls = socket instanceof TLSSocket;
     this.owner = owner;
     this.maxQueued = maxQueued;
   }
@@ -109,7 +113,7 @@ export class WriteBatch {
     if (parts.length > 0) {
       this.written += this.queued;
       const isSmall = this.queued <= joinBytes || this.queued < parts.length * smallPart;
-      const copied = parts.length > 1 && (isSmall || this.canShare);
+      const copied = parts.length > 1 && (isSmall || this.canShare || (this.isTls && this.queued <= tlsRecordBytes));
       // Marked as blocked during the write, so that data queued from a callback waits for the result.
       this.blocked = !(copied ? this.writeCopy(parts) : this.write(parts));
       this.parts = parts.length === 1 ? (parts.pop(), parts) : [];
@@ -148,7 +152,7 @@ export class WriteBatch {
 
   /** Whether the write will probably be done with the shared buffer when it returns. With TLS it never is. */
   private get canShare(): boolean {
-    return this.queued <= sharedBytes && this.socket.writableLength === 0 && !(this.socket instanceof TLSSocket);
+    return !this.isTls && this.queued <= sharedBytes && this.socket.writableLength === 0;
   }
 
   private write(parts: (string | Buffer)[]): boolean {

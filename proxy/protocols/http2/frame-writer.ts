@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import { failSocket } from '#proxy/protocols/http/socket-events.ts';
 import { type BufferRecycler, LentMemory } from '#proxy/protocols/http/lent-memory.ts';
-import { frameHeaderBytes } from './frames.ts';
+import { defaultFrameSize, frameHeaderBytes } from './frames.ts';
 
 export interface WriterOwner {
   /** Called before a write, to add data that was waiting for its turn. */
@@ -15,8 +15,11 @@ export interface WriterOwner {
 }
 
 const scratchBytes = 64 * 1024;
-/** Payloads up to this size are copied after their frame header, which is faster than another part in a vectored write. */
-const copyBytes = 4096;
+/**
+ * Payloads up to this size are copied after their frame header, which is faster than another part in a vectored write.
+ * Only the full frames of long bodies are larger.
+ */
+const copyBytes = defaultFrameSize - 1;
 /** Sections up to this size are copied together if other connections have written between them. */
 const joinBytes = 16 * 1024;
 

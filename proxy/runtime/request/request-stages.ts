@@ -154,8 +154,7 @@ export class RequestStages {
   credentialParameters(): string[] | null {
     let names: string[] | null = null;
     for (const { pipeline } of this.all)
-      for (const { instance } of pipeline?.filters ?? [])
-        if (instance.credentialParameters !== undefined) (names ??= []).push(...instance.credentialParameters);
+      if (pipeline?.credentialParameters.length) (names ??= []).push(...pipeline.credentialParameters);
     return names;
   }
 

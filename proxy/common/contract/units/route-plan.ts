@@ -10,6 +10,7 @@ import type { AnyUnit, OwnerContent, RuleContent } from './units.ts';
 /** The limit that 0 selects, as in Easegress. gRPC calls have none by default, since they may stream forever. */
 export const defaultMaxBody = 4 * 1024 * 1024;
 const noLimit = -1;
+const noStages = [] as const;
 
 /** `T` is a pipeline in the form that the caller has: a running instance, or the content of a unit. */
 export interface Stage<T> {
@@ -128,7 +129,7 @@ export function seesRequest({ phase }: Stage<unknown>): boolean {
 }
 
 class StageList<T> {
-  readonly stages: Stage<T>[] = [];
+  stages: readonly Stage<T>[] = noStages;
   private readonly slots: Slots<T>;
 
   constructor(slots: Slots<T>) {
@@ -150,7 +151,9 @@ class StageList<T> {
   private add(reference: Reference<T>, phase: Stage<T>['phase'], { scope, condition, depth }: StageRules): T | null {
     const isName = typeof reference === 'string';
     const pipeline = (isName ? this.slots.slot(reference) : reference)?.current ?? null;
-    this.stages.push({ name: isName ? reference : reference.name, pipeline, scope, phase, condition, depth });
+    const stage = { name: isName ? reference : reference.name, pipeline, scope, phase, condition, depth };
+    // Most routes have one stage, and push() would allocate room for seventeen in each request.
+    this.stages = this.stages.length === 0 ? [stage] : [...this.stages, stage];
     return pipeline;
   }
 }
