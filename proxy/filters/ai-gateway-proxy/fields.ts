@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
-import { integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { clientCredential, integer, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { overriddenBy, needsValue } from '#proxy/common/primitives/schema/dependency.ts';
 import { literalText, literalValue } from '#proxy/common/primitives/schema/syntax.ts';
@@ -19,7 +19,6 @@ import { providerTypes } from './providers/presets.ts';
 
 const name = (description: string) =>
   requiredText(description, 63).refine((value) => /^[\w.@~-]+$/.test(value), { error: 'letters, digits and `-_.@~`' });
-const key = (description: string) => sourced(requiredText(description, 8192).meta({ secret: true }));
 const restricts = { protects: true, restricts: true };
 
 const providerSchema = z.strictObject({
@@ -33,7 +32,7 @@ const providerSchema = z.strictObject({
     })
     .optional(),
   service: poolSchema.shape.service,
-  apiKey: key('Key of the provider.').optional(),
+  apiKey: sourced(requiredText('Key of the provider.', 8192).meta({ secret: true })).optional(),
   headers: sourcedHeaderMap('Further headers for the provider.')
     .meta({ secret: true })
     .optional()
@@ -115,7 +114,11 @@ const modelSchema = z.strictObject({
 
 const consumerSchema = z.strictObject({
   name: name('Name in metrics and logs. Its budget stays with this name.'),
-  keys: list(key('A key.'), 16, 'Keys that it sends as a bearer token, or in `X-Api-Key` or `Api-Key`.').default([]),
+  keys: list(
+    sourced(requiredText('A key.', 8192).meta(clientCredential)),
+    16,
+    'Keys that it sends as a bearer token, or in `X-Api-Key` or `Api-Key`.',
+  ).default([]),
   identities: list(
     requiredText('A user name, or a value of `identityClaim`.', 512),
     1024,

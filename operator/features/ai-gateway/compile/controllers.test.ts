@@ -53,6 +53,16 @@ it("serves the other keys if a consumer's Secret is missing", async () => {
   expect(out).toContain('pipeline/');
 });
 
+it.each([
+  ['${KEY}', false],
+  [{ valueFrom: { secretKeyRef: { name: 's', key: 'k' } } }, false],
+  ['x${KEY}', true],
+])("judges the consumer's key %j, which has a placeholder, as usable: %s", async (key, isServed) => {
+  const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 's' }, stringData: { k: '${KEY}\n' } };
+  const { out } = await compiled(controller({ consumers: [{ name: 'c', keys: [key] }] }), secret, user());
+  expect(out.includes('pipeline/')).toBe(isServed);
+});
+
 it('warns of a key that two consumers have, without showing it', async () => {
   const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 's' }, stringData: { k: 'canary\r\n' } };
   const consumers = [
