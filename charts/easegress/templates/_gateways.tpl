@@ -35,6 +35,7 @@ proxy{{ with .fleet }}-{{ . }}{{ end }}
 {{- $fleets := dict -}}
 {{- range $all -}}
 {{- $service := mergeOverwrite (deepCopy ($api.service | default dict)) (deepCopy (.service | default dict)) -}}
+{{- if not $service.externalTrafficPolicy -}}{{- $_ := unset $service "externalTrafficPolicy" -}}{{- end -}}
 {{- range $field := list "labels" "annotations" -}}
 {{- $texts := dict -}}
 {{- range $key, $value := get $service $field | default dict -}}{{- $_ := set $texts $key (toString $value) -}}{{- end -}}

@@ -140,3 +140,8 @@ it.each([
 ])('gives a Service with the values %j the external traffic policy %s', async (service, policy) => {
   expect(/externalTrafficPolicy: (\w+)/.exec((await render({ proxy: { service } })).text)?.[1]).toBe(policy);
 });
+
+it("leaves the default policy of a Gateway's Service to the operator", async () => {
+  const { text } = await render({ gatewayAPI: { enabled: true, separate: { enabled: true } } });
+  expect(/--gateway-services=.*/.exec(text)?.[0]).toMatch(/^(?!.*externalTrafficPolicy).*LoadBalancer/);
+});

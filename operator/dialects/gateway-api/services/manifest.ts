@@ -111,7 +111,7 @@ export function aliasOf(gateway: string, wanted: WantedService, domain: string) 
 function exposure(fleet: FleetOptions, addresses: readonly string[]): object {
   const { type, loadBalancerClass, loadBalancerSourceRanges, ipFamilyPolicy } = fleet;
   // With Cluster, kube-proxy gives outside clients the address of a node, which an allow list of private networks admits.
-  const externalTrafficPolicy = fleet.externalTrafficPolicy || (type === 'LoadBalancer' ? 'Local' : 'Cluster');
+  const externalTrafficPolicy = fleet.externalTrafficPolicy ?? (type === 'LoadBalancer' ? 'Local' : 'Cluster');
   const fields = {
     ipFamilyPolicy,
     ...(type !== 'ClusterIP' || addresses.length > 0 ? { externalTrafficPolicy } : {}),

@@ -10,7 +10,7 @@ const fleetSchema = z.strictObject({
   type: z.enum(['LoadBalancer', 'NodePort', 'ClusterIP']).default('LoadBalancer'),
   labels: texts.default({}),
   annotations: texts.default({}),
-  externalTrafficPolicy: z.enum(['', 'Cluster', 'Local']).default(''),
+  externalTrafficPolicy: z.enum(['Cluster', 'Local']).optional(),
   loadBalancerClass: z.string().default(''),
   loadBalancerSourceRanges: z.array(z.string()).default([]),
   ipFamilyPolicy: z.enum(['', 'SingleStack', 'PreferDualStack', 'RequireDualStack']).default(''),
