@@ -9,7 +9,7 @@ import type { CompileHooks } from '#operator/compile/options.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { foreignProtections, type RequestChain } from '#operator/dialects/ingress/compile/hooks.ts';
 import { ignoredAnnotations, ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
-import { misplacedRestriction } from '#operator/dialects/ingress/resources/misspelt-annotations.ts';
+import { isOff, misplacedRestriction } from '#operator/dialects/ingress/resources/misspelt-annotations.ts';
 import {
   alwaysCloses,
   isProtection,
@@ -85,7 +85,7 @@ function protectionsOf({ kind, name, annotations, spec }: TypedObject): Targeted
       const instead =
         kind === 'Ingress' ? undefined : (misplacedRestriction(kind, id, annotations[id] ?? '') ?? undefined);
       if (instead === undefined && (isClass || !mayProtect(kind, id, annotations))) return [];
-      const closesOwner = alwaysCloses(id, annotations);
+      const closesOwner = alwaysCloses(id, annotations) && !isOff(id, annotations[id] ?? '');
       return [{ id, purposes: [purposeOf(id)], kind, name, section: '', isAnnotation: true, closesOwner, instead }];
     });
 }

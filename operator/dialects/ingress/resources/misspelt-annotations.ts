@@ -64,7 +64,7 @@ export function restrictionOfNginx(key: string, mayBeMisspelt: boolean): string 
 
 /** Whether the value restricts nothing, as the allow list of all addresses on the Ingresses of cert-manager. */
 export function isOff(name: string, value: string): boolean {
-  if (/(?:configuration|server)-snippet$/.test(name)) return !refusingDirective.test(value);
+  if (/(?:configuration|server|location)-snippets?$/.test(name)) return !refusingDirective.test(value);
   const entries = value.trim().split(/[\s,]+/);
   return /^(?:|false|off|0)$/i.test(value.trim()) || (/(?:white|allow)/.test(name) && entries.includes('0.0.0.0/0'));
 }
