@@ -11,10 +11,10 @@ import { cell, errorSlot, firstPageBytes, firstSlot, pageBytes, slotsPerPage, th
 export interface CustomFamily {
   readonly custom: string;
   /**
-   * The names of this family are created by requests. They have a separate quota of `cap` slots, so they never displace
-   * units.
+   * For a family whose names are created by requests: which of two further quotas of `cap` slots it uses. So it never
+   * displaces units, or the names of the other quota.
    */
-  readonly isOnDemand?: true;
+  readonly quota?: 'backends' | 'responses';
   /** The family's names count against the cap, but are never refused. The family's owner must bound their number. */
   readonly mayExceedCap?: true;
 }
@@ -74,7 +74,7 @@ export class SeriesTable {
   private readonly options: SeriesTableOptions;
   private readonly slots = new Map<string, Slot>();
   private readonly removed = new Set<Slot>();
-  private readonly quotas: Readonly<Record<'units' | 'filters' | 'onDemand', Quota>>;
+  private readonly quotas: Readonly<Record<'units' | 'filters' | 'backends' | 'responses', Quota>>;
   private readonly free: number[] = [];
   private next = firstSlot;
   private readonly memory: SlotMemory;
@@ -83,7 +83,7 @@ export class SeriesTable {
     this.options = options;
     this.memory = new SlotMemory(threads);
     const { cap, eventCap = defaultEventCap } = options;
-    this.quotas = { units: quotaOf(cap), filters: quotaOf(eventCap), onDemand: quotaOf(cap) };
+    this.quotas = { units: quotaOf(cap), filters: quotaOf(eventCap), backends: quotaOf(cap), responses: quotaOf(cap) };
   }
 
   get threadCount(): number {
@@ -124,7 +124,7 @@ export class SeriesTable {
 
   private quotaFor(family: Family): Quota {
     if ('events' in family) return this.quotas.filters;
-    return 'isOnDemand' in family ? this.quotas.onDemand : this.quotas.units;
+    return this.quotas[('quota' in family && family.quota) || 'units'];
   }
 
   nameEvent(name: string, event: number, text: string): void {
@@ -161,7 +161,8 @@ export class SeriesTable {
 
   /** Frees the name's slot at once. Threads must be notified before the slot is reused. */
   release(name: string): void {
-    this.quotas.onDemand.refused.delete(name);
+    this.quotas.backends.refused.delete(name);
+    this.quotas.responses.refused.delete(name);
     const slot = this.slots.get(name);
     if (slot === undefined) return;
     this.removed.delete(slot);
@@ -172,7 +173,8 @@ export class SeriesTable {
   }
 
   get refused(): number {
-    return this.quotas.units.refused.size + this.quotas.onDemand.refused.size;
+    const { units, backends, responses } = this.quotas;
+    return units.refused.size + backends.refused.size + responses.refused.size;
   }
 
   /** Number of filters that are not counted because the cap was reached. */
@@ -184,8 +186,8 @@ export class SeriesTable {
     return this.quotas.units.used;
   }
 
-  get onDemandSize(): number {
-    return this.quotas.onDemand.used;
+  get backendSize(): number {
+    return this.quotas.backends.used;
   }
 
   /** All slot assignments, for a starting thread. */

@@ -8,6 +8,7 @@ import { compileRule } from '#proxy/router/rule.ts';
 import type { ToThread } from '#proxy/runtime/threads/thread-messages.ts';
 import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
 import type { RecordedPath } from '#proxy/telemetry/metrics/record.ts';
+import { ResponseCounter } from '#proxy/telemetry/metrics/response-counts.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
 import { backendText } from './backend-metrics.ts';
 import { BackendSlots } from './backend-slots.ts';
@@ -34,7 +35,12 @@ function createProxy(cap = 1000, withNginx = false) {
       each.assign(message.name, message.slot);
     });
   const paths = new Map<string, RecordedPath | null>();
+  const responses = new ResponseCounter(pages[0] as SeriesPages, {
+    countsAll: false,
+    wantSlot: (name) => wanted.push(name),
+  });
   return {
+    refuse: (status: number) => responses.done({ ...requestTo('web'), path: null, status, upstreams: [] }),
     request(
       name: string,
       { thread = 0, prefix = '/', status = 200, sent = 200, error = null as ProxyErrorCode | null } = {},
@@ -117,6 +123,13 @@ describe('the series of backends', () => {
     expect(proxy.counts()).toEqual(['old 200 1']);
     proxy.sweepAfter(1, 'new');
     expect(proxy.counts()).toEqual(['new 200 2']);
+  });
+
+  it("lose no room to the gateway's own responses", () => {
+    const proxy = createProxy(1);
+    proxy.refuse(404);
+    proxy.request('web');
+    expect(proxy.counts()).toEqual(['web 200 1']);
   });
 
   it('show further statuses by their class at the cap, so that the error rate stays right', () => {

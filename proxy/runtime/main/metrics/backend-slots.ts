@@ -69,9 +69,10 @@ interface SeriesGroup {
   countedAt: number;
 }
 
-const family: CustomFamily = { custom: 'route backend', isOnDemand: true };
-/** The series of the status classes `2xx` to `5xx`. They may exceed the cap, by at most four for each shown group. */
-const classFamily: CustomFamily = { ...family, mayExceedCap: true };
+/** Redirects and refusals of many routes must not take the slots that the analysis of a new canary needs. */
+function familyOf({ response }: SeriesLabels): CustomFamily {
+  return { custom: 'route backend', quota: response === undefined ? 'backends' : 'responses' };
+}
 
 /**
  * A long-lived route can get other Services and paths with every release. The series of the old ones are removed after
@@ -97,7 +98,7 @@ export class BackendSlots {
     const labels = labelsOfSeries(name);
     const group = this.groupOf(labels);
     group.names.add(name);
-    const ownSlot = group.countedByClass.has(name) ? null : this.slotOf(group, labels, family);
+    const ownSlot = group.countedByClass.has(name) ? null : this.slotOf(group, labels, familyOf(labels));
     const slot = ownSlot ?? this.classSlotOf(group, name, labels);
     if (slot !== null) threads.post({ type: 'assignSeries', name, slot, pages: this.deps.table.pagesOfSlot(slot) });
   }
@@ -131,7 +132,8 @@ export class BackendSlots {
     };
     group.countedByClass.add(name);
     group.names.add(seriesName(labels));
-    return this.slotOf(group, labels, classFamily);
+    // The classes `2xx` to `5xx` exceed the cap by at most four series for each shown group.
+    return this.slotOf(group, labels, { ...familyOf(labels), mayExceedCap: true });
   }
 
   /**

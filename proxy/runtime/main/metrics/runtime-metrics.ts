@@ -202,7 +202,7 @@ export function registerMetrics(metrics: Metrics, { runtime, series, repaired, b
   metrics.gauge({ name: 'easegress_metrics_names', help: 'Names with their own request metrics.' }, () => series.size);
   metrics.gauge(
     { name: 'easegress_metrics_backend_series', help: 'Combinations of route, backend and status that are counted.' },
-    () => series.onDemandSize,
+    () => series.backendSize,
   );
   metrics.gauge(
     {
