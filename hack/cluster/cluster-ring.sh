@@ -9,6 +9,8 @@
 #   lifecycle    one node without the chart: `npm run deploy`, a restore, Argo CD, and a login through the life of a release
 #   ipv6         one node that has only IPv6
 #
+# The version is the newest of other-kubernetes.sh, unless KUBEBUILDER_ASSETS names a folder with other programs.
+#
 # With KUBECONFIG the ring "cluster" uses that cluster instead. Its nodes must be able to pull EASEGRESS_IMAGE and
 # EASEGRESS_ECHO_IMAGE, and something must give addresses to Services of type LoadBalancer. Tests that stop the programs
 # of a node fail there.
@@ -22,6 +24,7 @@ if [ "$ring" != cluster ]; then
 elif [ -n "${KUBECONFIG:-}" ]; then
   PATH="$(hack/cluster/build.sh helm):$PATH" exec npx --no vitest run --project cluster "$@"
 fi
+[ -n "${KUBEBUILDER_ASSETS:-}" ] || exec hack/cluster/other-kubernetes.sh newest hack/cluster/cluster-ring.sh "$ring" "$@"
 # Install everything first, because the tests run in namespaces without a network.
 {
   hack/cluster/packages.sh
