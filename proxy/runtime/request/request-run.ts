@@ -38,7 +38,13 @@ import { limitBody, startGrpcDeadline, startRouteTimeout } from './request-limit
 import { RequestOutcome } from './request-outcome.ts';
 import { recordOf } from './request-record.ts';
 import { RequestRoute } from './request-route.ts';
-import { type ListenerFilters, type Plan, RequestStages } from './request-stages.ts';
+import {
+  credentialParametersOf,
+  currentPlan,
+  type ListenerFilters,
+  type Plan,
+  RequestStages,
+} from './request-stages.ts';
 import { routeStagesOf } from './route-stages.ts';
 import type { OpenTunnel } from './tunnels.ts';
 
@@ -358,20 +364,24 @@ export class RequestRun implements OpenRequest {
     this.over = true;
     this.ctx?.runDoneHooks();
     if (this.tunnel !== null) listener.tunnels?.remove(this.tunnel);
-    this.maskConfiguredCredentials();
+    const secretNames = this.credentialParameters();
     this.stages.release();
     const record = recordOf(this, sent);
+    if (secretNames !== null) record.target = maskCredentialParameters(record.target, secretNames);
     // A request that was refused before it had a route has no trace yet.
     if (this.trace === undefined) this.trace = listener.tracing?.begin(record.requestHeaders, null) ?? null;
     if (this.trace !== null) listener.tracing?.end(this.trace, record);
     listener.observer.done(record);
   }
 
-  /** A filter that has read its parameter has removed it from the log, but the flow may have ended before that filter. */
-  private maskConfiguredCredentials(): void {
-    const { ctx } = this;
-    if (ctx === null || !ctx.loggedTarget.includes('?')) return;
-    const names = this.stages.credentialParameters();
-    if (names !== null) ctx.loggedTarget = maskCredentialParameters(ctx.loggedTarget, names);
+  /**
+   * The query parameters from which the filters of the route read credentials. Such a filter removes its parameter from the
+   * log, but the request may have ended before that filter, for example with a redirect to HTTPS.
+   */
+  private credentialParameters(): string[] | null {
+    const { listener, route, stages } = this;
+    if (stages.plan !== null || route.path === null) return credentialParametersOf(stages.all);
+    const unheld = currentPlan(listener, { owner: route.ownerPolicy, path: route.path });
+    return credentialParametersOf([...stages.all, ...unheld.stages]);
   }
 }

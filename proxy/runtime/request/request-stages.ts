@@ -50,6 +50,14 @@ export function builtPipelines(stages: Stages): PipelineInstance[] {
   return stages.flatMap(({ pipeline }) => pipeline ?? []);
 }
 
+/** The query parameters from which the filters of these stages read credentials. Null if there are none. */
+export function credentialParametersOf(stages: Stages): string[] | null {
+  let names: string[] | null = null;
+  for (const { pipeline } of stages)
+    if (pipeline?.credentialParameters.length) (names ??= []).push(...pipeline.credentialParameters);
+  return names;
+}
+
 export class RequestStages {
   listenerFilters: ListenerFilters | null = null;
   /** Null unless the request holds the pipelines of a route. */
@@ -148,14 +156,6 @@ export class RequestStages {
     let former = this.plan?.main?.formerVersionOf(pool);
     for (const { pipeline } of this.all) former ??= pipeline?.formerVersionOf(pool);
     return former;
-  }
-
-  /** The query parameters from which the filters of these pipelines read credentials. Null if there are none. */
-  credentialParameters(): string[] | null {
-    let names: string[] | null = null;
-    for (const { pipeline } of this.all)
-      if (pipeline?.credentialParameters.length) (names ??= []).push(...pipeline.credentialParameters);
-    return names;
   }
 
   release(): void {

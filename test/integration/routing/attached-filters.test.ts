@@ -263,6 +263,15 @@ describe('a GlobalFilter with targets', () => {
         expect(await gateway.outcome(host, target), host + target).toBe(outcome);
   });
 
+  it('keeps a key out of the log if the request is redirected to HTTPS before any filter has run', async () => {
+    await apply(
+      object('Filter', 'appid', { kind: 'ConsumerAuth', keyFrom: [{ query: 'appid' }] }),
+      nginxIngress('secure', { 'force-ssl-redirect': 'true' }, attaching('Filter/appid')),
+    );
+    expect(await gateway.outcome('secure', '/redirected?appid=key-of-acme&page=7')).toMatch(/^308/);
+    expect(await gateway.world.logged('/redirected')).toMatchObject({ 'url.query': 'appid=***&page=7' });
+  });
+
   it('answers from its cache only after the checks of the route', async () => {
     await apply(
       globalFilter('cache', everything, { kind: 'Cache', memoryCache: { expiration: '1h', shareAuthenticated: true } }),
