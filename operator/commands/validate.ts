@@ -26,8 +26,7 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
   const input = withAssumedObjects(assumingChart(await readInput(asked, terminal)));
   const { skipped = [] } = input;
   const checked = checkRepository(input, terminal.now);
-  const ofRoutes = loginWarnings(checked.units);
-  const found = [...checked.findings, ...placed(ofRoutes, input), ...variantErrors(input)];
+  const found = [...checked.findings, ...placed(loginWarnings(checked.units), input), ...variantErrors(input)];
   const { findings, assumed } = withoutAssumed(found, input);
   const errors = findings.filter(({ severity }) => severity === 'error').length;
   const warnings = findings.filter(({ severity }) => severity === 'warning').length;

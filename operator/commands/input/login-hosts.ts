@@ -36,7 +36,7 @@ export function checkLoginHosts(units: Units, routes: readonly Route[], filters:
       3,
     ).join(', ');
     const message = `no login can finish, because requests for ${places} do not reach this filter; route them through this filter, or give it a \`redirectURI\` of its own on a route that it protects`;
-    login.warn('SuspiciousValue', 'redirectURI', message);
+    login.warn('redirectURI', message);
   }
 }
 
@@ -45,7 +45,7 @@ function checkOnlyHost({ onlyHost, warn }: RouteFilter, routes: readonly Route[]
   const others = [...hosts].filter((host) => host !== onlyHost);
   if (onlyHost === undefined || (hosts.size < 2 && !others.some((host) => host.includes('*')))) return;
   const message = `this login also protects ${someOf(others, 3).join(', ')}, but its users return to ${onlyHost} and only get a session there; set \`cookieDomain\`, or make \`redirectURI\` a path`;
-  warn('SuspiciousValue', 'redirectURI', message);
+  warn('redirectURI', message);
 }
 
 function checkDomain(login: RouteFilter, routes: readonly Route[]): void {
@@ -56,7 +56,7 @@ function checkDomain(login: RouteFilter, routes: readonly Route[]): void {
   );
   if (outside.length === 0) return;
   const message = `this login also protects ${someOf(outside, 3).join(', ')}, where browsers get 403, because their sessions only reach ${domain}; give the hosts outside that domain a login of their own`;
-  warn('SuspiciousValue', 'cookieDomain', message);
+  warn('cookieDomain', message);
 }
 
 /** The callback URLs whose routes the input decides. */

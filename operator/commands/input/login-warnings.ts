@@ -33,19 +33,16 @@ function checkRoute(filters: readonly RouteFilter[], isWhole: boolean): void {
     if (filter.isBearer) checkBearer(filter, filters.slice(index + 1));
     if (judgedClaims.length > 0 && verifiers.length === 0 && isWhole)
       warn(
-        'SuspiciousValue',
         'claims',
         'no earlier filter of a route verifies claims, so its requests get 401; put an OIDCAdaptor, or a Validator with `jwt`, before this filter',
       );
     if (hasSeveralIssuers && judgedClaims.includes('sub') && !judgedClaims.includes('iss'))
       warn(
-        'SuspiciousValue',
         'claims.sub',
         'an earlier filter accepts several issuers, which may give the same subject to different users; add a condition on `iss`',
       );
     if (hasSeveralIssuers && filter.usesConsumers)
       warn(
-        'SuspiciousValue',
         '',
         'an earlier filter accepts several issuers, so no claim can name a Consumer; give the Consumers keys, or use a route for each issuer',
       );
@@ -56,10 +53,10 @@ function checkBearer({ tokens, warn }: RouteFilter, later: readonly RouteFilter[
   for (const { claim, field } of tokens?.conditions ?? []) {
     if (programClaims.has(claim) || later.some(({ judgedClaims }) => judgedClaims?.includes(claim))) continue;
     const message = `the condition on ${claim} only applies to bearer tokens, and users with a session pass without it; to apply it to both, put a Validator with \`claims\` after the login`;
-    warn('SuspiciousValue', field, message);
+    warn(field, message);
   }
   for (const field of tokens?.otherFields ?? []) {
     const message = `the login only runs this filter for requests with a bearer token, so other requests cannot use \`${field}\`; give those clients a route with a Validator of its own`;
-    warn('SuspiciousValue', field, message);
+    warn(field, message);
   }
 }

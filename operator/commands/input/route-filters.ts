@@ -11,7 +11,7 @@ export type Units = ReadonlyMap<string, CompiledUnit>;
 
 export interface RouteFilter extends FlowFilter {
   /** Makes a finding for the object that has the filter. */
-  readonly warn: (code: 'SuspiciousValue', field: string, message: string) => void;
+  readonly warn: (field: string, message: string) => void;
 }
 
 /** The pipelines that a request passes, in order, and the hosts for which it does. */
@@ -25,9 +25,9 @@ export interface Route {
 export function filtersOf(unit: Unit<'pipeline'>, found: Map<string, Diagnostic>): RouteFilter[] {
   return flowFiltersOf(unit).map((filter) => ({
     ...filter,
-    warn(code, field, message) {
+    warn(field, message) {
       const path = field === '' ? filter.path : `${filter.path}.${field}`;
-      found.set(`${unit.name} ${path}`, diagnostic(code, filter.object, path, message));
+      found.set(`${unit.name} ${path}`, diagnostic('SuspiciousValue', filter.object, path, message));
     },
   }));
 }

@@ -226,7 +226,7 @@ interface PipelineInput {
   readonly title: string;
   readonly source: Source;
   readonly imported: boolean;
-  /** As in PooledFilter. For generated filters, in which `insecureSkipVerify` only states a dialect's default. */
+  /** Verifies servers outside the cluster despite an `insecureSkipVerify` that a dialect has generated as its default. */
   readonly verifiesOutsideNames?: boolean;
   /** Another object that the pipeline is made from. */
   readonly coSource?: Source;

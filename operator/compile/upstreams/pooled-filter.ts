@@ -26,7 +26,10 @@ export interface PooledFilter {
   readonly sources: readonly [Source, ...Source[]];
   /** Written in Easegress's own format, which needs `mtls` to verify addresses and servers in the cluster. */
   readonly imported: boolean;
-  /** For names outside the cluster in a pool that does not verify. Absent = unless the user has turned verification off. */
+  /**
+   * Whether servers with names outside the cluster are verified although their pool verifies no certificates. By default
+   * they are, unless the pool has `tlsVerify` or `mtls`.
+   */
   readonly verifiesOutsideNames?: boolean | undefined;
   /** Path of the fields of the filter. */
   readonly place: Place;

@@ -101,13 +101,13 @@ export async function startFunctions(context: StartContext): Promise<Running> {
   };
 }
 
-/** `host`: where the proxies are, or ``. `offset`: what they add to their ports. */
+/** `host`: where the proxies are, or ``. `proxy`: the settings of a proxy that runs in this process. */
 function gatewayOf(ingress: IngressOptions, host: string, proxy: StartContext['proxy'] = null): Gateway {
   const offset = proxy?.portOffset ?? 0;
   const { http, https, publicHttps, private: port, privateHost } = ingress;
   const inside = privateHost === '' ? { host, port: (port ?? 0) + offset } : { host: privateHost, port: 80 };
   return {
-    // `--address` does not move the private port.
+    // The proxy's `--address` only applies to the public ports.
     host: proxy?.address || host,
     http: http + offset,
     https: https + offset,

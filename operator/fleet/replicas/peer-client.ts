@@ -63,7 +63,7 @@ export class PeerClient implements AsyncDisposable {
     if (holder === this.holder) return;
     this.holder = holder;
     this.failures = 0;
-    // Another holder's version stays until its successor answers, because both usually have the same.
+    // If another replica takes over, the previous leader's version counts until it answers, because both usually have the same.
     if (holder === this.options.identity) this.noteLeader(ownVersion);
     this.link?.end('another replica leads');
     this.tryLater(0);

@@ -43,7 +43,7 @@ function calledIn(spec: Readonly<Record<string, unknown>>): Named[] {
   return calledBy([spec, ...lists.flat()].filter(isMapping).map((one) => ({ kind: one['kind'], spec: one })));
 }
 
-/** The functions, Pipelines and Filters that a route sends requests to. */
+/** The functions, Pipelines and Filters that a route sends requests to. An empty name stands for any Pipeline. */
 function namedBy(object: TypedObject): readonly Named[] {
   const isOwn = ({ kind }: Named): boolean => /^(?:FunctionSpec|Pipeline|Filter)$/.test(kind);
   if (object.kind === 'HTTPServer') return [{ kind: 'Pipeline', name: '' }];
