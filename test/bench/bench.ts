@@ -68,6 +68,7 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   connections: async (own) => (await import('./idle-memory.ts')).measureConnections(own),
   sidecars: async (own) => (await import('./sidecars.ts')).measureSidecars(own),
   aggregation: async (own) => (await import('./aggregation.ts')).measureAggregation(own),
+  'large-bodies': async (own) => (await import('./large-bodies.ts')).measureLargeBodies(own),
   'waiting-room': async (own) => (await import('./waiting-room.ts')).measureWaitingRoom(own),
   'proxy-wasm': async (own) => (await import('./proxy-wasm.ts')).measureProxyWasm(own),
   streams: async (own) => (await import('./streams.ts')).measureStreams(own),

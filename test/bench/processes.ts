@@ -94,14 +94,26 @@ export function preciseCpuMicros(pid: number): number {
   return familyOf(pid).reduce((sum, member) => sum + cpuNanos(member) / 1000, 0);
 }
 
-/** Sends requests from core 0 over 32 connections, and returns the CPU that the process takes for each, in microseconds. */
+interface Load {
+  readonly requests: number;
+  readonly connections?: number;
+  /** The class of the expected responses. */
+  readonly statuses?: string;
+  readonly header?: string;
+  /** The requests are POSTs with this file. */
+  readonly bodyFile?: string;
+}
+
+/** Sends requests from core 0, and returns the CPU that the process takes for each, in microseconds. */
 export async function cpuPerRequest(
   pid: number,
   url: string,
-  { requests, statuses = '2xx', header }: { requests: number; statuses?: string; header?: string },
+  { requests, connections = 32, statuses = '2xx', header, bodyFile }: Load,
 ): Promise<number> {
   const before = preciseCpuMicros(pid);
-  const load = ['h2load', '--h1', '-c', '32', '-n', String(requests), ...(header === undefined ? [] : ['-H', header])];
+  const load = ['h2load', '--h1', '-c', String(connections), '-n', String(requests)];
+  if (header !== undefined) load.push('-H', header);
+  if (bodyFile !== undefined) load.push('-d', bodyFile);
   const { stdout } = await promisify(execFile)('taskset', ['-c', '0', ...load, url]);
   if (!stdout.includes(` ${requests} ${statuses}`)) throw new Error(`not all responses of ${url} were ${statuses}`);
   return (preciseCpuMicros(pid) - before) / requests;
