@@ -23,3 +23,21 @@ it('does not retain a large read buffer for one byte of a body that is read whol
   body.end();
   expect([whole.toString(), whole.buffer.byteLength]).toEqual(['x', 1]);
 });
+
+it.each([
+  { sizes: [60_000, 1, 60_000], returned: 3 },
+  { sizes: [1], returned: 1 },
+  { sizes: [60_000], returned: 0 },
+])(
+  'returns $returned of the read buffers with $sizes bytes, and uses none of them afterwards',
+  ({ sizes, returned }) => {
+    const recycle = vi.fn<(data: Buffer) => void>((data) => data.fill('?'));
+    const body = Object.assign(new PushBody(), { recycle });
+    let whole: Buffer = Buffer.alloc(0);
+    readWhole(body, 200_000, (_, data) => (whole = data));
+    for (const size of sizes) body.push(Buffer.alloc(65_536, 'x').subarray(0, size));
+    body.end();
+    expect(whole.toString()).toBe(sizes.map((size) => 'x'.repeat(size)).join(''));
+    expect(recycle).toHaveBeenCalledTimes(returned);
+  },
+);

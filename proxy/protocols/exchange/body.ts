@@ -73,6 +73,8 @@ export function readWhole(
   done: (error: ProxyError | null, data: Buffer, trailers: HeaderList | null) => void,
 ): (cause: ProxyError) => void {
   const chunks: Buffer[] = [];
+  /** Those of `chunks` that are the sender's memory. */
+  const borrowed: Buffer[] = [];
   const pieces = new Pieces();
   const account = body.account ?? null;
   const held = holdBytes(chunks, account);
@@ -83,7 +85,7 @@ export function readWhole(
     settled = true;
     held.release();
     // The source keeps its sink for as long as the exchange lasts.
-    chunks.length = 0;
+    chunks.length = borrowed.length = 0;
     done(error, data, trailers);
   };
   const refuse = (error: ProxyError): void => {
@@ -106,10 +108,16 @@ export function readWhole(
         if (chunks.length === 0) chunks.push(firstPiece(data));
         else pieces.add(chunks, data);
         held.add(data.length);
+        if (chunks.at(-1) === data) borrowed.push(data);
+        else body.recycle?.(data);
       }
     },
     end(trailers) {
-      settle(null, chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks, size), trailers);
+      if (chunks.length === 1) return settle(null, chunks[0] as Buffer, trailers);
+      const whole = Buffer.concat(chunks, size);
+      // Read buffers that are not returned cause frequent full garbage collections.
+      for (const data of borrowed) body.recycle?.(data);
+      settle(null, whole, trailers);
     },
     error(cause) {
       settle(cause, empty, null);
