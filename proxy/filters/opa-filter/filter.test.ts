@@ -10,6 +10,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { readBundle } from './bundle.ts';
 import { opaFilter } from './filter.ts';
+import { loadPolicy } from './policy.ts';
 
 const bundle = readFileSync(path.join(import.meta.dirname, 'testdata/bundle.tar.gz'));
 const policy = { valueFrom: { configMapKeyRef: { name: 'policy', key: 'bundle' } } };
@@ -44,6 +45,20 @@ describe('OPAFilter', () => {
     };
     expect(statusOf(send(expected))).toEqual(['', null]);
     expect(statusOf(send({ ...expected, realIP: '192.0.2.2' }))).toEqual(['opaDenied', 403]);
+  });
+
+  it.each([
+    ['quotes, escapes and accents', Buffer.from('"\\\0é😀'), '"\\\0é😀'],
+    ['a byte that is not UTF-8', Buffer.of(0x61, 0xff), 'a\ufffd'],
+    ['more bytes than the first memory of the policy', Buffer.alloc(1_000_000, 'x'), 'x'.repeat(1_000_000)],
+  ])('shows the policy a body with %s', async (_, bytes, text) => {
+    const decide = await loadPolicy(bundle);
+    // The policy compares the JSON in the body with the other fields. Latin-1 keeps each byte as it is.
+    const body = Buffer.from(JSON.stringify({ path: '/input', text: bytes.toString('latin1') }), 'latin1');
+    const decisions = [text, `${text}.`].map((one) =>
+      decide({ request: { path: '/input', text: one, body: '' } }, body),
+    );
+    expect(decisions).toEqual([true, undefined]);
   });
 
   it('responds without a body if the policy denies a request', async () => {

@@ -9,7 +9,6 @@ import { withMemory } from '#proxy/toolkit/template/limits.ts';
 import { inputReader } from './input.ts';
 import { loadPolicy, reasonOf } from './policy.ts';
 import { opaFilterSchema } from './schema.ts';
-import { validText } from './values.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 
 type Result = ResultOf<typeof opaFilterSchema>;
@@ -40,8 +39,8 @@ export const opaFilter = defineFilter({
       }
       let allowed: unknown;
       try {
-        const input = readInput(request, ctx, body.length === 0 ? '' : validText(body));
-        allowed = withMemory(maxBuiltBytes(new Map([[request, body]])), () => policy(input));
+        const input = readInput(request, ctx);
+        allowed = withMemory(maxBuiltBytes(new Map([[request, body]])), () => policy(input, body));
       } catch (error) {
         trouble(new Error(reasonOf(error), { cause: error }));
         return fail(ctx, 'the policy failed');

@@ -8,7 +8,7 @@ import { dropOtherSpellings } from '#proxy/protocols/exchange/copies.ts';
 import { canonicalName } from '#proxy/protocols/exchange/headers.ts';
 import { validText } from './values.ts';
 
-type ReadInput = (request: PipelineRequest, ctx: Pick<RequestContext, 'realIp' | 'sentTarget'>, body: string) => object;
+type ReadInput = (request: PipelineRequest, ctx: Pick<RequestContext, 'realIp' | 'sentTarget'>) => object;
 
 /** `included` is a comma-separated list of header names. The policy sees them in Go's canonical form: `X-User-Id`. */
 export function inputReader(included: string): ReadInput {
@@ -18,7 +18,7 @@ export function inputReader(included: string): ReadInput {
     .filter((name) => name !== '')
     .map((name) => ({ name, shown: canonicalName(name) }));
 
-  return ({ method, target, scheme, headers }, { realIp: realIP, sentTarget }, body) => {
+  return ({ method, target, scheme, headers }, { realIp: realIP, sentTarget }) => {
     const path = decodedPathOf(target);
     const normalized = normalizedPathOf(target);
     const query = rawQueryOf(target).slice(1);
@@ -42,7 +42,7 @@ export function inputReader(included: string): ReadInput {
         headers: shown,
         scheme,
         realIP,
-        body,
+        body: '',
       },
     };
   };
