@@ -33,6 +33,7 @@ export interface Search {
 const visited: number[] = [];
 let round = 0;
 let visits = 0;
+const lists = [new Threads(), new Threads()] as const;
 
 /** The start and end of the leftmost match and of each group, which has -1 if it took no part. Null without a match. */
 export function meteredSearch(
@@ -43,7 +44,8 @@ export function meteredSearch(
   const { inst } = program;
   while (visited.length < inst.length) visited.push(0);
   const isAnchored = (program.startCond() & place.textStart) !== 0;
-  let [threads, following] = [new Threads(), new Threads()];
+  let [threads, following] = lists;
+  threads.length = following.length = 0;
   let found: number[] | null = null;
   let start = 0;
 
@@ -59,7 +61,7 @@ export function meteredSearch(
       } else if (code === op.capture) {
         if (arg <= 2 * groups + 1) captures = { slot: arg, at, earlier: captures };
         index = out;
-      } else if (code === op.nothing || (code === op.assertion && (arg & ~placeOf(text, at)) === 0)) {
+      } else if (code === op.nothing || (code === op.assertion && holds(arg, text, at))) {
         index = out;
       } else if (code !== op.assertion && code !== op.fail) {
         to.instructions[to.length] = index;
@@ -147,7 +149,10 @@ function positionsOf(positions: number[], latest: Capture | null, groups: number
   return positions;
 }
 
-function placeOf(text: string, at: number): number {
+/** Whether all assertions in the bits of `wanted` hold at this position. */
+function holds(wanted: number, text: string, at: number): boolean {
+  // A count before `$` asks this at each character.
+  if (wanted === place.textEnd) return at === text.length;
   let bits =
     isWordCharacter(text.charCodeAt(at - 1)) === isWordCharacter(text.charCodeAt(at))
       ? place.noWordEdge
@@ -156,7 +161,7 @@ function placeOf(text: string, at: number): number {
   else if (text.charCodeAt(at - 1) === 0x0a) bits |= place.lineStart;
   if (at === text.length) bits |= place.textEnd | place.lineEnd;
   else if (text.charCodeAt(at) === 0x0a) bits |= place.lineEnd;
-  return bits;
+  return (wanted & ~bits) === 0;
 }
 
 export function isWordCharacter(c: number): boolean {

@@ -9,7 +9,7 @@
 import { RE2JS } from 're2js';
 import { isWordCharacter, meteredSearch } from './metered-search.ts';
 import { mayStartWith, requiredPrefixes } from './regexp-prefixes.ts';
-import { isSimpleText, simpleRegexp } from './simple-regexp.ts';
+import { isSimpleText, simpleRegexp, withoutVariableCount } from './simple-regexp.ts';
 import { abridged } from './wording.ts';
 
 /** Longer patterns are refused: the automaton grows with them. */
@@ -181,6 +181,8 @@ class LinearRegexp implements Regexp {
   private readonly size: number;
   private readonly re2: RE2JS;
   private readonly simple: RegExp | null;
+  /** As `size`, for a match by `simple`. */
+  private readonly simpleSize: number;
   private readonly literal: string;
   /** A text that starts with none of these prefixes cannot match, and is not charged to the budget. */
   private readonly prefixes: readonly string[];
@@ -199,6 +201,7 @@ class LinearRegexp implements Regexp {
     const literal = literalOf(inner);
     this.literal = literal ?? '';
     this.simple = literal === null ? simpleRegexp(pattern) : null;
+    this.simpleSize = this.simple === null ? size : writtenOut(withoutVariableCount(pattern));
     this.prefixes = requiredPrefixes(re2.re2().prog);
     if (literal === null) this.shape = 'none';
     else if (atStart) this.shape = atEnd ? 'whole' : 'start';
@@ -216,16 +219,21 @@ class LinearRegexp implements Regexp {
       case 'whole':
         return text === this.literal;
       case 'none':
-        if (!mayStartWith(text, this.prefixes)) return false;
-        // The engines are faster, so they get the first quarter of the budget.
-        if (isMetered && (this.size > maxCachedSize || effort + text.length * this.size > maxEffort / 4))
-          return this.metered(text, 0, -1) !== null;
-        if (this.simple === null || !isSimpleText(text)) return this.engine(text.length).test(text);
-        spend(text.length * this.size);
-        return this.simple.test(text);
+        return mayStartWith(text, this.prefixes) && this.search(text);
       default:
         return this.shape satisfies never;
     }
+  }
+
+  private search(text: string): boolean {
+    const simple = this.simple !== null && isSimpleText(text) ? this.simple : null;
+    const size = simple === null ? this.size : this.simpleSize;
+    // The engines are faster, so they get the first quarter of the budget.
+    if (isMetered && (size > maxCachedSize || effort + text.length * size > maxEffort / 4))
+      return this.metered(text, 0, -1) !== null;
+    if (simple === null) return this.engine(text.length).test(text);
+    spend(text.length * size);
+    return simple.test(text);
   }
 
   testWhole(text: string): boolean {
@@ -300,7 +308,7 @@ class LinearRegexp implements Regexp {
   groups(text: string): readonly (string | undefined)[] | null {
     if (!mayStartWith(text, this.prefixes)) return null;
     if (this.simple !== null && isSimpleText(text)) {
-      spend(text.length * this.size);
+      spend(text.length * this.simpleSize);
       return this.simple.exec(text);
     }
     const matcher = this.engine(text.length).matcher(text);

@@ -13,12 +13,16 @@ function re2(pattern: string): RE2JS | null {
 }
 
 describe('simple regular expressions', () => {
-  it.each(['(?i)^/api(/|$)(.*)', '(?i)/a/?(.*)', '^/v[0-9]+/(.+)$', '^/a(/.*)?$', String.raw`\.(js|css)$`])(
-    'accepts %s',
-    (pattern) => {
-      expect(simpleRegexp(pattern)).not.toBeNull();
-    },
-  );
+  it.each([
+    '(?i)^/api(/|$)(.*)',
+    '(?i)/a/?(.*)',
+    '^/v[0-9]+/(.+)$',
+    '^/a(/.*)?$',
+    '^[^<>]{0,1000}$',
+    String.raw`\.(js|css)$`,
+  ])('accepts %s', (pattern) => {
+    expect(simpleRegexp(pattern)).not.toBeNull();
+  });
 
   it.each([
     '^(a+)+$',
@@ -32,17 +36,23 @@ describe('simple regular expressions', () => {
     '^a{2}?',
     '^a*?b',
     '^(a*)?',
+    '^(a{0,2})?',
   ])('leaves %s to RE2', (pattern) => {
     expect(simpleRegexp(pattern)).toBeNull();
   });
 
   it('finds the same groups as RE2', async () => {
     const pieces =
-      String.raw`a k / . \. \w [^/] [a-z] [a-f1-9] {2} {1,2} * + ? ( ) | $ (.*) (/|$) (/.*)? (?:a|k)`.split(' ');
+      String.raw`a k / . \. \w [^/] [a-z] [a-f1-9] [^<+,'] {2} {1,2} {0,2} * + ? ( ) | $ (.*) (/|$) (/.*)? (?:a|k)`.split(
+        ' ',
+      );
     const patterns = fc
       .tuple(fc.constantFrom('', '^', '(?i)', '(?i)^'), fc.array(fc.constantFrom(...pieces), { maxLength: 6 }))
       .map(([start, rest]) => start + rest.join(''));
-    const texts = fc.string({ unit: fc.constantFrom('a', 'A', 'k', '\u212a', '/', '.', '\n', '😀'), maxLength: 6 });
+    const texts = fc.string({
+      unit: fc.constantFrom('a', 'A', 'k', '\u212a', '/', '.', '<', '\n', '😀'),
+      maxLength: 6,
+    });
     const property = fc.property(patterns, fc.array(texts, { minLength: 8 }), (pattern, samples) => {
       const slow = re2(pattern);
       const fast = slow === null ? null : simpleRegexp(pattern);

@@ -6,7 +6,7 @@ const maxChoices = 4;
 
 // The syntax on which both engines agree: an atom (character, escape or class) with its operator, or punctuation.
 const piece =
-  /([\w/~%@=&,:;!#"'<> .-]|\\[dnw./?*+()[\]|$]|\[\^?(?:a-[fz]|A-[FZ]|[01]-9|[\w/.:;?&=])+-?\])([*+?]|\{[1-9]\d*(?:,(?:[1-9]\d*)?)?\}|)|\((?:\?:)?|\)\??|[|$]/y;
+  /([\w/~%@=&,:;!#"'<> .-]|\\[dnw./?*+()[\]|$]|\[\^?(?:a-[fz]|A-[FZ]|[01]-9|[\w/.:;?&=<>"'@ ,+])+-?\])([*+?]|\{(?:[1-9]\d*|0(?=,[1-9]))(?:,(?:[1-9]\d*)?)?\}|)|\((?:\?:)?|\)\??|[|$]/y;
 
 /** `pattern` must be valid in RE2. Returns null if it is not simple. */
 export function simpleRegexp(pattern: string): RegExp | null {
@@ -25,7 +25,7 @@ export function simpleRegexp(pattern: string): RegExp | null {
     if (text.startsWith(')')) {
       const group = source.slice(open.pop(), found.index);
       // The engines disagree about optional groups that can be empty.
-      if (text === ')?' && !/^\((\?:)?[\w/](?![*?])[^|]*$/.test(group)) return null;
+      if (text === ')?' && !/^\((\?:)?[\w/](?![*?]|\{0)[^|]*$/.test(group)) return null;
     }
     if (text === '|' && open.length === 0) isAnchored = false;
     if (text === '|' || text === ')?' || operator === '?') choices++;
@@ -36,6 +36,11 @@ export function simpleRegexp(pattern: string): RegExp | null {
   }
   if (choices > maxChoices || repetitions > (isAnchored ? 1 : 0)) return null;
   return new RegExp(source, source === pattern ? 'su' : 'isu');
+}
+
+/** The pattern without its variable count. A simple pattern has at most one, which reads each character only once. */
+export function withoutVariableCount(pattern: string): string {
+  return pattern.replace(/\{\d+,\d*\}/, '');
 }
 
 const surrogate = /[\ud800-\udfff]/;
