@@ -39,8 +39,13 @@ const pattern = /^[^<>]{1,1000}$/u;
 
 const building = (template: string) => ({ kind: 'ResponseBuilder', template });
 const storing = (dataKey: string, template: string) => ({ kind: 'DataBuilder', dataKey, template });
-const schema = { properties: { items: { items: { properties: { note: { type: 'string', pattern: pattern.source } } } } } };
-const post = { requestBody: { content: { 'application/json': { schema } } }, responses: { 200: { description: 'ok' } } };
+const schema = {
+  properties: { items: { items: { properties: { note: { type: 'string', pattern: pattern.source } } } } },
+};
+const post = {
+  requestBody: { content: { 'application/json': { schema } } },
+  responses: { 200: { description: 'ok' } },
+};
 const api = { openapi: '3.1.0', info: { title: 'shop', version: '1' }, paths: { '/{job}': { post } } };
 const policy = `package http
 default allow := false

@@ -94,9 +94,12 @@ function replaceNumbers(root: unknown[], replacement: (value: number) => unknown
  * JSON.stringify() prints with the original digits. Throws like parseWithDigits().
  */
 export function parseExactly(text: string, onSize?: NumberReading['onSize']): unknown {
-  const fromDigits = (digits: string): unknown =>
-    String(Number(digits)) === digits ? Number(digits) : json.rawJSON(digits);
-  return parseWithDigits(text, { fromDigits, onSize, maxDepth: maxJsonDepth });
+  return parseWithDigits(text, { fromDigits: printedAs, onSize, maxDepth: maxJsonDepth });
+}
+
+/** A value that JSON.stringify() prints as these digits. Throws SyntaxError unless they are valid JSON. */
+export function printedAs(digits: string): unknown {
+  return String(Number(digits)) === digits ? Number(digits) : json.rawJSON(digits);
 }
 
 /** Like parseExactly(), but only for integers above 2^53. Other numbers are normalised, so `1.0` is written as `1`. */

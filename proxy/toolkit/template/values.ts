@@ -34,10 +34,15 @@ export function int64(value: bigint): Int {
 
 /** A number in a JSON body, with its original digits. */
 export class JsonNumber {
-  readonly text: string;
+  /** The digits, or a double that prints as those digits. Most numbers of a body are never needed as text. */
+  readonly source: string | number;
 
-  constructor(text: string) {
-    this.text = text;
+  constructor(source: string | number) {
+    this.source = source;
+  }
+
+  get text(): string {
+    return String(this.source);
   }
 }
 

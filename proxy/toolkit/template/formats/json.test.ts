@@ -7,6 +7,11 @@ import { jsonString, parseJsonBody, toJson } from './json.ts';
 import { beginRun } from '../limits.ts';
 import { JsonNumber } from '../values.ts';
 
+// A number may hold its digits or a double.
+expect.addEqualityTesters([
+  (a, b) => (a instanceof JsonNumber && b instanceof JsonNumber ? a.text === b.text : undefined),
+]);
+
 /** The slow reference implementation. */
 function revived(text: string): unknown {
   const reviver = (_: string, value: unknown, context?: { source: string }): unknown =>
@@ -57,6 +62,17 @@ it('escapes as Go does', () => {
   expect(jsonString('"\\\b\0\x7f<&\u2028😀\udc80\\ud800', true)).toBe(
     '"\\"\\\\\\b\\u0000\x7f\\u003c\\u0026\\u2028😀\\ufffd\\\\ud800"',
   );
+});
+
+it.each([
+  [
+    '{"9":1.50,"10":-0,"a":[12345678901234567890,1e999,0.1]}',
+    '{"10":-0,"9":1.50,"a":[12345678901234567890,1e999,0.1]}',
+  ],
+  ['{"toJSON":1,"__proto__":{"b":[],"a":{}}}', '{"__proto__":{"a":{},"b":[]},"toJSON":1}'],
+  ['{"<\\udc80":"\\\\ud800"}', '{"\\u003c\\ufffd":"\\\\ud800"}'],
+])('prints the body %s as Go does', (body, printed) => {
+  expect(toJson(parsed(body))).toBe(printed);
 });
 
 it('sorts the keys of each object, whatever the keys of its neighbours', async () => {

@@ -1,6 +1,6 @@
 // Reads and writes JSON like Go's encoding/json: keys are sorted, and `<`, `>` and `&` are escaped by default.
 
-import { type NumberReading, parseWithDigits } from '#proxy/common/primitives/exact-json.ts';
+import { type NumberReading, parseWithDigits, printedAs } from '#proxy/common/primitives/exact-json.ts';
 import { jsonSize, shortNumber } from '#proxy/common/primitives/schema/json-size.ts';
 import { Fault } from '../errors.ts';
 import { maxDepth, maxText, replaceEach, spend, spendMemory, spendText } from '../limits.ts';
@@ -15,114 +15,119 @@ export interface JsonStyle {
 export const compactJson: JsonStyle = { escapesHtml: true, indent: '' };
 
 /** Throws Fault for values that JSON cannot represent. */
-export function toJson(value: unknown, style: JsonStyle = compactJson): string {
-  try {
-    const text = write(value, style, 0);
-    spendText(text.length);
-    return text;
-  } finally {
-    layouts = [];
-  }
-}
-
-function write(value: unknown, style: JsonStyle, depth: number): string {
-  spend(1);
-  switch (typeof value) {
-    case 'string':
-      return jsonString(value, style.escapesHtml);
-    case 'boolean':
-      return value ? 'true' : 'false';
-    case 'bigint':
-      return value.toString();
-    case 'number':
-      if (!Number.isFinite(value)) throw new Fault('JSON cannot represent infinity or NaN');
-      return Object.is(value, -0) ? '-0' : String(value);
-    case 'object':
-      return value === null ? 'null' : writeObject(value, style, depth);
-    case 'undefined':
-    case 'function':
-    case 'symbol':
-      return 'null';
-  }
-}
-
-function writeObject(value: object, style: JsonStyle, depth: number): string {
-  if (value instanceof Int) return value.value.toString();
-  if (value instanceof JsonNumber) return value.text;
-  if (value instanceof Uint8Array) return `"${Buffer.from(value).toString('base64')}"`;
-  if (value instanceof GoObject) {
-    const text = value.toJSON();
-    if (text === null) throw new Fault(`cannot write a value of type ${typeOf(value)} as JSON`);
-    return jsonString(text, style.escapesHtml);
-  }
-  if (depth >= maxDepth) throw new Fault(`maps and lists are nested more than ${maxDepth} levels deep`);
-  const line = style.indent === '' ? '' : `\n${style.indent.repeat(depth + 1)}`;
-  const lastLine = line === '' ? '' : line.slice(0, -style.indent.length);
-  let text = '';
-  if (Array.isArray(value)) {
-    for (const item of value) text = bounded(text + (text === '' ? '[' : ',') + line + write(item, style, depth + 1));
-    return text === '' ? '[]' : `${text + lastLine}]`;
-  }
-  const members = (value instanceof GoMap ? Object.fromEntries(value.entries) : value) as Dict;
-  const { sorted, labels } = layoutOf(Object.keys(members), style, depth);
-  for (let i = 0; i < sorted.length; i++) {
-    text = bounded(text + (labels[i] as string) + write(members[sorted[i] as string], style, depth + 1));
-  }
-  return text === '' ? '{}' : `${text + lastLine}}`;
-}
-
-/** Values that contain the same list many times grow exponentially. */
-function bounded(text: string): string {
-  if (text.length > maxText) spendText(text.length);
+export function toJson(value: unknown, { escapesHtml, indent }: JsonStyle = compactJson): string {
+  const copier = new Copier(indent);
+  // V8 only uses its fast printer if the indentation is undefined.
+  const json = JSON.stringify(copier.copy(value, 0), null, indent || undefined);
+  const text = withGoEscapes(json, escapesHtml, copier.isWellFormed);
+  spendText(text.length);
   return text;
 }
 
 interface Layout {
   readonly keys: readonly string[];
-  readonly sorted: readonly string[];
-  /** What precedes the value of each key in `sorted`. */
-  readonly labels: readonly string[];
+  readonly sorted: string[];
+  /** An object with the keys of `sorted`. */
+  readonly blank: Dict;
+  /** False if JavaScript lists the keys of `blank` in another order, as it does with integers. */
+  readonly keepsOrder: boolean;
 }
 
-/** The latest layouts at each depth, during one call of toJson(). The items of a list mostly have the same keys. */
-let layouts: Layout[][] = [];
 const layoutsPerDepth = 8;
 
-function layoutOf(keys: readonly string[], { escapesHtml, indent }: JsonStyle, depth: number): Layout {
-  const recent = (layouts[depth] ??= []);
-  for (const layout of recent) {
-    if (layout.keys.length === keys.length && layout.keys.every((key, i) => key === keys[i])) return layout;
+/** Copies a value into one that JSON.stringify() prints as Go would. That is faster than joining the text piece by piece. */
+class Copier {
+  /** No string so far has a lone surrogate. */
+  isWellFormed = true;
+  private readonly indent: number;
+  /** A lower bound for the length of the text. Values that contain the same list many times grow exponentially. */
+  private length = 0;
+  /** The latest layouts at each depth. The items of a list mostly have the same keys. */
+  private readonly layouts: Layout[][] = [];
+
+  constructor(indent: string) {
+    this.indent = indent.length;
   }
-  const [line, colon] = indent === '' ? ['', ':'] : [`\n${indent.repeat(depth + 1)}`, ': '];
-  const sorted = keys.toSorted(compareTexts);
-  const labels = sorted.map((key, i) => [i === 0 ? '{' : ',', line, jsonString(key, escapesHtml), colon].join(''));
-  const layout = { keys, sorted, labels };
-  if (recent.unshift(layout) > layoutsPerDepth) recent.pop();
-  return layout;
+
+  copy(value: unknown, depth: number): unknown {
+    spend(1);
+    this.count(depth * this.indent);
+    if (typeof value === 'string') return this.counted(value);
+    if (typeof value === 'object' && value !== null) return this.copyObject(value, depth);
+    if (typeof value === 'boolean') return value;
+    if (typeof value === 'bigint') return printedAs(value.toString());
+    if (typeof value !== 'number') return null;
+    if (!Number.isFinite(value)) throw new Fault('JSON cannot represent infinity or NaN');
+    return Object.is(value, -0) ? printedAs('-0') : value;
+  }
+
+  private copyObject(value: object, depth: number): unknown {
+    if (value instanceof JsonNumber)
+      return typeof value.source === 'number' ? value.source : printedAs(this.counted(value.source));
+    if (value instanceof Int) return printedAs(value.value.toString());
+    if (value instanceof Uint8Array) return this.counted(Buffer.from(value).toString('base64'));
+    if (value instanceof GoObject) {
+      const text = value.toJSON();
+      if (text === null) throw new Fault(`cannot write a value of type ${typeOf(value)} as JSON`);
+      return this.counted(text);
+    }
+    if (depth >= maxDepth) throw new Fault(`maps and lists are nested more than ${maxDepth} levels deep`);
+    if (Array.isArray(value)) return value.map((item) => this.copy(item, depth + 1));
+    const members = (value instanceof GoMap ? Object.fromEntries(value.entries) : value) as Dict;
+    const { sorted, blank, keepsOrder } = this.layoutOf(Object.keys(members), depth);
+    // The keys exist already, so `__proto__` is an ordinary key here.
+    const copy = { ...blank };
+    for (const key of sorted) copy[this.counted(key)] = this.copy(members[key], depth + 1);
+    return keepsOrder ? copy : new Proxy(copy, { ownKeys: () => sorted });
+  }
+
+  private layoutOf(keys: readonly string[], depth: number): Layout {
+    const recent = (this.layouts[depth] ??= []);
+    for (const layout of recent) if (areEqual(layout.keys, keys)) return layout;
+    const sorted = keys.toSorted(compareTexts);
+    const blank = Object.fromEntries(sorted.map((key) => [key, null]));
+    const layout = { keys, sorted, blank, keepsOrder: areEqual(Object.keys(blank), sorted) };
+    if (recent.unshift(layout) > layoutsPerDepth) recent.pop();
+    return layout;
+  }
+
+  private counted(text: string): string {
+    this.count(text.length);
+    this.isWellFormed &&= text.isWellFormed();
+    return text;
+  }
+
+  private count(characters: number): void {
+    this.length += characters;
+    if (this.length > maxText) spendText(this.length);
+  }
 }
 
-// oxlint-disable-next-line no-control-regex -- JSON escapes them
-const mayNeedEscape = /["\\\0-\x1f<>&\u2028\u2029\ud800-\udfff]/;
-/** What Go escapes and JSON.stringify() does not. */
-const always = /[\u2028\u2029]/g;
-const withHtml = /[\u2028\u2029<>&]/g;
+function areEqual(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((key, i) => key === b[i]);
+}
 
 export function jsonString(text: string, escapesHtml: boolean): string {
-  if (!mayNeedEscape.test(text)) return `"${text}"`;
-  const quoted = text.isWellFormed() ? JSON.stringify(text) : withInvalidBytes(text);
-  spend((quoted.length - text.length) / 8);
-  return replaceEach(
-    quoted,
-    escapesHtml ? withHtml : always,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return withGoEscapes(JSON.stringify(text), escapesHtml, text.isWellFormed());
 }
 
-/** Lone surrogates are bytes that were not valid UTF-8, see bytes.ts. */
-function withInvalidBytes(text: string): string {
-  return replaceEach(JSON.stringify(text), /\\(?:\\|ud[89a-f]..)/g, (escape) =>
-    escape === '\\\\' ? escape : '\\ufffd',
-  );
+/** What Go escapes and JSON.stringify() does not. */
+const always = ['\u2028', '\u2029'];
+const withHtml = [...always, '<', '>', '&'];
+
+/** `json` comes from JSON.stringify(). */
+function withGoEscapes(json: string, escapesHtml: boolean, isWellFormed: boolean): string {
+  // Lone surrogates are bytes that were not valid UTF-8, see bytes.ts.
+  let text = isWellFormed
+    ? json
+    : replaceEach(json, /\\(?:\\|ud[89a-f]..)/g, (escape) => (escape === '\\\\' ? escape : '\\ufffd'));
+  // A search for one character is many times faster than a search for a class.
+  for (const character of escapesHtml ? withHtml : always) {
+    if (!text.includes(character)) continue;
+    const escape = `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    text = replaceEach(text, new RegExp(character, 'g'), () => escape);
+  }
+  return text;
 }
 
 /** Numbers become float64. Throws Fault. */
@@ -132,12 +137,12 @@ export function parseJson(text: string): unknown {
   return parsed(() => JSON.parse(text));
 }
 
-const shortNumbers = Array.from({ length: 10 ** shortNumber }, (_, value) => new JsonNumber(String(value)));
+const shortNumbers = Array.from({ length: 10 ** shortNumber }, (_, value) => new JsonNumber(value));
 const asJsonNumbers: NumberReading = {
   fromDigits: (digits) => new JsonNumber(digits),
   fromDouble: (value) =>
     (Number.isInteger(value) && value >= 0 && value < shortNumbers.length && shortNumbers[value]) ||
-    new JsonNumber(String(value)),
+    new JsonNumber(value),
   onSize: spendMemory,
 };
 

@@ -29,7 +29,7 @@ export function parseAroundJson(
     copied = end;
     const from = shortened.length;
     const value = text.slice(start, end);
-    const isJson = value.length >= minLength && (asTexts ? /^"/ : /^["[{]/).test(value) && !/[\r\n]/.test(value);
+    const isJson = value.length >= minLength && (asTexts ? /^"/ : /^["[{]/).test(value) && !hasLineBreak(value);
     const standIn = isJson && (end === text.length || text[end] === '\n') ? `${secret}-${start}` : null;
     if (standIn !== null) setAside.set(standIn, value);
     shortened += standIn === null ? value : `"${standIn}"`;
@@ -48,6 +48,11 @@ export function parseAroundJson(
     if (error instanceof Fault || error instanceof SyntaxError || error instanceof RangeError) return undefined;
     throw error;
   }
+}
+
+/** Many times faster than a regular expression. */
+function hasLineBreak(text: string): boolean {
+  return text.includes('\n') || text.includes('\r');
 }
 
 interface Place {
