@@ -21,7 +21,8 @@ import { openTunnel } from './egress/tunnel.ts';
 const maxBodyBytes = 1024 * 1024;
 const maxReadMs = 10_000;
 const maxRedirects = 5;
-const idleConnections = { keepAlive: true, maxSockets: 32, maxFreeSockets: 4, timeout: 30_000 };
+/** All connections may stay open, because RemoteFilter and introspection need them for each request. */
+const idleConnections = { keepAlive: true, maxSockets: 32, timeout: 30_000 };
 
 export interface OutboundCall {
   readonly url: string;

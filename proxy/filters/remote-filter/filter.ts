@@ -16,7 +16,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { applyReply, remoteMessage, readReply } from './messages.ts';
 import { remoteFilterSchema } from './schema.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
-import { timeoutSignal } from '#proxy/common/process/timers.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 
 type Result = ResultOf<typeof remoteFilterSchema>;
 
@@ -58,15 +58,15 @@ class Remote {
 
   handle(ctx: RequestContext, request: PipelineRequest): HandleResult<Result> {
     if (this.waiting >= maxWaiting) return this.fail(ctx, new Error(`${maxWaiting} requests wait for the server`));
-    const left = new AbortController();
+    const cancel = new AbortController();
     const token = ctx.defer<Result>({
       aborted() {
-        left.abort();
+        cancel.abort();
         return '';
       },
     });
     this.waiting++;
-    this.exchange(ctx, request, left.signal)
+    this.exchange(ctx, request, cancel)
       .catch((error: unknown) => this.fail(ctx, error))
       .then((result) => token.complete(result))
       .catch((error: unknown) => token.fail(error))
@@ -74,7 +74,7 @@ class Remote {
     return token;
   }
 
-  private async exchange(ctx: RequestContext, request: PipelineRequest, left: AbortSignal): Promise<Result> {
+  private async exchange(ctx: RequestContext, request: PipelineRequest, cancel: AbortController): Promise<Result> {
     const { response } = ctx;
     const requestBody = await whole('request', (done) => wholeRequest(request, done, maxBodyBytes));
     const responseBody =
@@ -83,12 +83,14 @@ class Remote {
         : await whole('response', (done) => wholeResponse(response, done, maxBodyBytes));
     const { url, options, scope } = this;
     const message = { request, requestBody, responseBody };
+    // The timer of AbortSignal.timeout() cannot be stopped, and would keep each finished call in memory.
+    using _timer = startTimer(() => cancel.abort(new Error('the request timed out')), options.timeoutMs);
     const { status, body } = await scope.outbound.ask({
       url,
       body: remoteMessage(ctx, message),
       headers: { 'Content-Type': 'application/json' },
       insecure: options.insecure,
-      signal: AbortSignal.any([left, timeoutSignal(options.timeoutMs)]),
+      signal: cancel.signal,
       timeoutMs: options.timeoutMs,
     });
     if (status < 200 || status >= 300) throw new Error(`the server responds with ${status}`);
