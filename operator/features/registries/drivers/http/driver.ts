@@ -75,6 +75,6 @@ function instancesOf({ spec }: Transport, listing: Listing, service: string): In
       return { id: target, address, port: Number(port), ...common };
     });
   });
-  if (instances.length === 0 || checkInstances(instances).instances.length > 0) return instances;
+  if (instances.length === 0 || instances.some((one) => checkInstances([one]).dropped === 0)) return instances;
   return new RegistryError('BadResponse', 'none of its targets is valid; write them as `host:port`');
 }
