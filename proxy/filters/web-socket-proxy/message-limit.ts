@@ -39,6 +39,11 @@ export class LimitedMessages extends BodyRelay {
     this.direction = direction;
   }
 
+  /** Each chunk is forwarded at most once. The source ignores the copies and Close frames, which are not its memory. */
+  get recycle(): Body['recycle'] {
+    return this.source.recycle;
+  }
+
   override start(sink: BodySink): void {
     super.start(sink);
     if (this.closing) this.closeIfBetween();

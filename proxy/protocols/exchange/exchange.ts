@@ -96,7 +96,8 @@ export interface Body {
   cancel(cause: ProxyError | null): void;
   /**
    * Optional on both sides. Returns `data` to the sender for reuse. The receiver must have got it directly from this
-   * body, must not have shared it, and must be done with it. Bodies that wrap another body do not offer this.
+   * body, must not have shared it, and must be done with it. A body that wraps another one only offers this
+   * if it forwards each chunk once, and keeps none.
    */
   readonly recycle?: ((data: Buffer) => void) | undefined;
   /** The sending client's account. A reader that buffers the whole body charges the bytes to it. */
