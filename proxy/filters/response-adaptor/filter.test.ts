@@ -150,6 +150,7 @@ describe('decompression in ResponseAdaptor', () => {
 
   it.each([
     ['is no gzip', Buffer.from('abc')],
+    ['claims a length of 4 GiB', gzipSync(Buffer.from('abc')).fill(0xff, 19)],
     ['is cut short', gzipSync(Buffer.from('abc')).subarray(0, 20)],
   ])('returns decompressFailed and 503 for a body that %s', async (_, body) => {
     const message = await ended(run({ decompress: 'gzip' }, { body, fields: gzipped }));

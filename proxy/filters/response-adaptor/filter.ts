@@ -88,7 +88,7 @@ function decompress(ctx: RequestContext, response: PipelineResponse, scope: Filt
     rejectUnlessTolerated(ctx, 'decompressFailed', rejection(scope, 503, detail));
   return withResponseBody(ctx, (error, data) => {
     if (error !== null) return fail(error);
-    if (!decompressResponse(response)) return '';
+    if (!decompressResponse(response, data)) return '';
     return withResponseBody(ctx, (fault, { length }) => {
       if (fault === null && refusalToKeep(ctx, length) === null) {
         keepBuilt(ctx, length);

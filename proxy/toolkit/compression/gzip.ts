@@ -1,6 +1,6 @@
 // The fields `compress` and `decompress` of filters, which apply gzip to a body while it streams.
 
-import { createGunzip, createGzip } from 'node:zlib';
+import { constants, createGunzip, createGzip, type Gunzip } from 'node:zlib';
 import { negotiate } from '#proxy/common/primitives/net/negotiate.ts';
 import { CompressedBody } from './compressed-body.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
@@ -41,11 +41,25 @@ export function decompressRequest(request: PipelineRequest): boolean {
   return decoded(request.headers);
 }
 
-export function decompressResponse(response: PipelineResponse): boolean {
+/** Pass the bytes of the body as `whole` if they are in memory. */
+export function decompressResponse(response: PipelineResponse, whole?: Buffer): boolean {
   const length = response.body?.length ?? 0;
-  if (!isGzip(response.headers) || !transformResponse(response, createGunzip)) return false;
+  if (!isGzip(response.headers) || !transformResponse(response, () => gunzipFor(whole))) return false;
   noteDecompressed(response, length);
   return decoded(response.headers);
+}
+
+/** Bounds what a wrong length in a body can make the gateway allocate. */
+const maxChunkBytes = 1024 * 1024;
+
+/**
+ * Each chunk of output costs a buffer and a trip to another thread. A body ends with its decompressed length (RFC 1952
+ * 2.3.1), so one chunk can hold it. zlib would allocate another chunk if the first became full.
+ */
+function gunzipFor(whole: Buffer | undefined): Gunzip {
+  if (whole === undefined || whole.length < 4) return createGunzip();
+  const length = whole.readUInt32LE(whole.length - 4);
+  return createGunzip({ chunkSize: Math.min(Math.max(length + 1, constants.Z_DEFAULT_CHUNK), maxChunkBytes) });
 }
 
 /** The fastest compression level. */
