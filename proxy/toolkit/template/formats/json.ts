@@ -17,8 +17,8 @@ export const compactJson: JsonStyle = { escapesHtml: true, indent: '' };
 /** Throws Fault for values that JSON cannot represent. */
 export function toJson(value: unknown, { escapesHtml, indent }: JsonStyle = compactJson): string {
   const copier = new Copier(indent);
-  // V8 only uses its fast printer if the indentation is undefined.
-  const json = JSON.stringify(copier.copy(value, 0), null, indent || undefined);
+  // V8 only uses its fast printer if both further arguments are undefined.
+  const json = JSON.stringify(copier.copy(value, 0), undefined, indent || undefined);
   const text = withGoEscapes(json, escapesHtml, copier.isWellFormed);
   spendText(text.length);
   return text;
