@@ -42,6 +42,15 @@ describe('messages with a limit', () => {
     expect(side.state).toEqual([sent.toString('hex'), false, 0]);
   });
 
+  it('let the reader return the buffers of their source', () => {
+    const returned: Buffer[] = [];
+    const source = Object.assign(new BodyProbe(), { recycle: (data: Buffer) => returned.push(data) });
+    const messages = new LimitedMessages(source, { limit: 10, masked: false, onTooLong() {} });
+    messages.start({ chunk: (data) => messages.recycle?.(data), end() {}, error() {} });
+    source.sink?.chunk(frame(text, 5));
+    expect(returned).toEqual([frame(text, 5)]);
+  });
+
   it.each([1, 4, 1000])('end with 1009 before a message that is too long, in parts of %i bytes', (step) => {
     const side = limited(10);
     side.push(Buffer.concat([frame(text, 10), frame(text, 11), frame(text, 1)]), step);
