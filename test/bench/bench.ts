@@ -8,7 +8,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { type Figure, isRegression, type Settings, tableLine } from './figures.ts';
-import { type Result, writePage } from './page.ts';
+import { jsonRows, type Result, writePage } from './page.ts';
 
 const { values: flags } = parseArgs({
   options: {
@@ -26,8 +26,9 @@ const { values: flags } = parseArgs({
 const root = path.join(import.meta.dirname, '../..');
 const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
 const commit = git('rev-parse', '--short=8', 'HEAD');
-if (flags.write && (process.argv.length > 3 || git('status', '--porcelain') !== '')) {
-  throw new Error('--write needs a clean commit and no other flag, because the page holds one whole run');
+const writable = ['--write', `--write --only ${jsonRows.join()}`];
+if (flags.write && (!writable.includes(process.argv.slice(2).join(' ')) || git('status', '--porcelain') !== '')) {
+  throw new Error(`each table holds one run of a clean commit, so commit and use \`${writable.join('` or `')}\``);
 }
 
 using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'bench-'));

@@ -14,6 +14,13 @@ it('replaces both tables and keeps the text around them', () => {
   expect(page).not.toContain('stale');
 });
 
+it('replaces only the table of the JSON rows after a run of just those rows', () => {
+  const before = '<!-- headlines -->kept<!-- end --><!-- json -->stale<!-- end --><!-- results -->kept<!-- end -->';
+  const page = withResults(before, 'today', [{ row: 'aggregation', what: 'ratio', value: '2' }]);
+  expect(page).toMatch(/kept.*\| `aggregation` \| ratio \| 2 \|.*today.*kept/s);
+  expect(page).not.toContain('stale');
+});
+
 it('leaves no figure of an earlier run on the real pages, and no comparison with the last release', () => {
   const results = [
     { row: 'overload', what: 'capacity', value: '2' },

@@ -13,15 +13,28 @@ export const pages = ['README.md', '../../docs/internals/benchmark-targets.md'].
   path.join(import.meta.dirname, file),
 );
 
+/** These rows have a table of their own, which a run of just these rows can replace. */
+export const jsonRows = ['aggregation', 'large-bodies'];
+
+const isOfJson = ({ row }: Result): boolean => jsonRows.includes(row);
+
 /** `run` names the date, the commit and the machine. */
 export function writePage(run: string, results: readonly Result[]): void {
   for (const page of pages) writeFileSync(page, withResults(readFileSync(page, 'utf8'), run, results));
+  if (results.every(isOfJson)) return;
   writeFileSync(path.join(import.meta.dirname, 'chart.svg'), drawChart(headlinesOf(results)));
 }
 
 export function withResults(page: string, run: string, results: readonly Result[]): string {
   const line = (...cells: string[]): string => `| ${cells.join(' | ')} |`;
+  const table = (figures: readonly Result[]): string[] => [
+    '| Row | Figure | Result | Target or guard | | Detail |',
+    '|---|---|---|---|---|---|',
+    ...figures.map((result) => tableLine(result.row, result)),
+  ];
+  const json = [...table(results.filter(isOfJson)), '', run];
   const sections = {
+    json,
     headlines: [
       line('Less is better', ...gateways.map(([, label]) => label)),
       `|---|${'--:|'.repeat(gateways.length)}`,
@@ -31,13 +44,9 @@ export function withResults(page: string, run: string, results: readonly Result[
       '',
       run,
     ],
-    results: [
-      '| Row | Figure | Result | Target or guard | | Detail |',
-      '|---|---|---|---|---|---|',
-      ...results.filter(({ isReleaseCheck }) => isReleaseCheck !== true).map((result) => tableLine(result.row, result)),
-    ],
+    results: table(results.filter((result) => result.isReleaseCheck !== true && !isOfJson(result))),
   };
-  return Object.entries(sections).reduce(
+  return Object.entries(results.every(isOfJson) ? { json } : sections).reduce(
     (text, [name, lines]) =>
       text.replace(new RegExp(`(?<=<!-- ${name} -->).*?(?=<!-- end -->)`, 's'), () => `\n\n${lines.join('\n')}\n\n`),
     page,
