@@ -13,10 +13,11 @@ const commands: Readonly<Record<string, readonly [command: string, flag: string,
   traefik: [traefikBinary, 'version', /Version: +v?(\S+)/],
 };
 
-/** Such as `nginx 1.22.1`. */
+/** Those of the peers that are installed, such as `nginx 1.22.1`. */
 export function versions(): string[] {
-  return Object.entries(commands).map(([name, [command, flag, version]]) => {
-    const { stdout, stderr } = spawnSync(command, [flag], { encoding: 'utf8' });
+  return Object.entries(commands).flatMap(([name, [command, flag, version]]) => {
+    const { stdout, stderr, error } = spawnSync(command, [flag], { encoding: 'utf8' });
+    if (error !== undefined) return [];
     return `${name} ${version.exec(stdout + stderr)?.[1] ?? 'of unknown version'}`;
   });
 }
