@@ -61,7 +61,7 @@ export interface FileReference {
   /** The path as written in the object. */
   readonly file: string;
   readonly code: SourceUse['code'];
-  /** False for code, and for fields that take nothing from a Secret, such as an OpenAPI document. */
+  /** The file may hold a key or passwords, so no FileServer may serve it. Code and OpenAPI documents hold neither. */
   readonly mayBeSecret?: boolean;
   /** A folder that a filter serves. `file` then has a slash appended. */
   readonly isFolder?: true;

@@ -140,7 +140,7 @@ export interface Overview {
 /** A route or listener that deviates from its own history. docs/operations/statistics.md defines the kinds. */
 export interface ProblemRow {
   readonly id: string;
-  /** For a route: as in RouteRow. */
+  /** Only set for a route. It is the `name` of that route's RouteRow. */
   readonly name?: string;
   readonly kind: 'failing' | 'slower' | 'refusing' | 'slow' | 'recovered';
   readonly label: string;
@@ -166,7 +166,7 @@ export type NodeKind = 'listener' | 'route' | 'pipeline' | 'pool' | 'endpoint';
 export interface GraphNode {
   /** Opaque. */
   readonly id: string;
-  /** For a route: as in RouteRow. */
+  /** Only set for a route. It is the `name` of that route's RouteRow. */
   readonly name?: string;
   readonly kind: NodeKind;
   readonly label: string;

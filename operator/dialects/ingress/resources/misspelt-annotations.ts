@@ -13,7 +13,7 @@ import { filtersAnnotation, resemblesFilters } from './filters-annotation.ts';
 const streamLists = ['allow-ips', 'block-ips'];
 const streamKinds: ReadonlySet<string> = new Set(['TCPRoute', 'UDPRoute', 'TLSRoute']);
 
-/** Other programs, such as monitors, use these names too. They refuse no request without a further annotation. */
+/** Names of annotations that refuse no request by themselves. Other programs, such as monitors, use them too. */
 const commonKeys = /^(?:auth-(?:type|method|secret-type|.*-headers)|limit-(?:rate.*|burst-multiplier))$/;
 /** The directives by which a snippet of nginx can refuse a request. */
 const refusingDirective =
