@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { inflateRawSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { RefreshLeases } from '#operator/fleet/replicas/refresh-leases.ts';
 import { type RefreshCall, type RefreshReply, withoutLeader } from '#proxy/common/contract/reports/login-refreshes.ts';
@@ -12,7 +11,7 @@ import { expiryIn } from '#proxy/common/process/expiry.ts';
 import { RefreshTable, refreshTableWords } from './refresh-table.ts';
 import { type RefreshOutcome, Refreshes } from './refreshes.ts';
 import { CookieSeal } from './sealed-cookies.ts';
-import type { Session } from './session.ts';
+import { type Session, unpackSession } from './session.ts';
 
 const sessionOf = (accessToken: string): Session => ({ accessToken, idToken: '', userInfo: '', until: 2 ** 50 });
 const keep = (session: Session) => ({ session, cookies: [session.accessToken] });
@@ -86,8 +85,10 @@ describe('the proxies of a fleet', () => {
       outcomes: [secret, secret, secret],
       calls: 1,
     });
-    const record = seen.flatMap((call) => (call.action === 'finish' ? call.record : [])).join();
-    expect(() => inflateRawSync(Buffer.from(record, 'base64url'))).toThrow();
+    const { digest, record } = seen.find((call) => call.action === 'finish')!;
+    const purpose = `refresh ${Buffer.from(digest, 'base64url').toString('hex')}`;
+    expect(unpackSession(new CookieSeal('secret', 'shop').open(purpose, record)!)).toMatchObject(secret.session);
+    expect(new CookieSeal('another secret', 'shop').open(purpose, record)).toBeNull();
     expect(new CookieSeal('secret', 'shop').open('packed session', record)).toBeNull();
   });
 
