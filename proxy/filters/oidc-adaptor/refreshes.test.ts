@@ -85,9 +85,10 @@ describe('the proxies of a fleet', () => {
       outcomes: [secret, secret, secret],
       calls: 1,
     });
-    const { digest, record } = seen.find((call) => call.action === 'finish')!;
+    const { digest, record } = seen.find((call) => call.action === 'finish') ?? expect.unreachable();
     const purpose = `refresh ${Buffer.from(digest, 'base64url').toString('hex')}`;
-    expect(unpackSession(new CookieSeal('secret', 'shop').open(purpose, record)!)).toMatchObject(secret.session);
+    const opened = new CookieSeal('secret', 'shop').open(purpose, record) ?? expect.unreachable();
+    expect(unpackSession(opened)).toMatchObject(secret.session);
     expect(new CookieSeal('another secret', 'shop').open(purpose, record)).toBeNull();
     expect(new CookieSeal('secret', 'shop').open('packed session', record)).toBeNull();
   });
