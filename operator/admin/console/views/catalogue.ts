@@ -63,7 +63,8 @@ export class ConsoleCatalogue {
       for (const { effect } of watches.values()) effect.routedBy.forEach(addScope);
     }
     this.scopes = scopes;
-    this.routes = this.all('rule').flatMap((rule) => this.routesOf(rule));
+    const nameCounts = new Map<string, number>();
+    this.routes = this.all('rule').flatMap((rule) => this.routesOf(rule, nameCounts));
   }
 
   unit(name: string | null): AnyUnit | undefined;
@@ -117,7 +118,7 @@ export class ConsoleCatalogue {
     return `${address}:${content.port + this.portOffset}`;
   }
 
-  private routesOf(rule: Unit<'rule'>): Route[] {
+  private routesOf(rule: Unit<'rule'>, nameCounts: Map<string, number>): Route[] {
     const owners = this.usersOf(rule.name).flatMap((user) => (user.kind === 'owner' ? [user.content] : []));
     const listeners = [...new Set(owners.map(({ listener }) => listener))].toSorted();
     if (listeners.length === 0) return [];
@@ -125,7 +126,7 @@ export class ConsoleCatalogue {
     const hosts = rule.content.hosts.map(hostText);
     const object = objectOf(rule);
     const listenerPipelines = listenerPipelinesOf(rule.content, (name) => this.unit(name, 'owner'));
-    const common = `${listener} ${object === null ? '' : keyOf(object)}`;
+    const key = object === null ? '' : keyOf(object);
     return rule.content.paths.map((content, index) => {
       const { methods, redirect, pipeline } = content;
       const path = pathText(content);
@@ -134,14 +135,16 @@ export class ConsoleCatalogue {
       const conditions = routeConditions(content);
       const backend = redirect === undefined ? title : 'redirect to https';
       const runs = redirect === undefined && pipeline !== null;
-      const name = [`${hosts[0] ?? ''}${path}`, ...methods, ...conditions, common].join(' ');
+      // The name leaves out weights and listeners, so that a link outlasts a rollout or the addition of TLS.
+      const match = [`${hosts[0] ?? ''}${path}`, ...methods, ...routeConditions({ ...content, share: undefined })];
+      const name = numbered([...match, key].join(' '), nameCounts);
       return {
         row: { id: statsId(rule.name, index), name, listener, hosts, path, methods, conditions, backend, object },
         rule,
         index,
         listeners,
         pipelines: runs ? pipelinesOf({ listenerPipelines, owner: owners[0], path: content }) : [],
-        text: `${hosts.join(' ')}${path} ${[...methods, ...conditions].join(' ')} ${backend ?? '503'} ${common}`.toLowerCase(),
+        text: `${hosts.join(' ')}${path} ${[...methods, ...conditions].join(' ')} ${backend ?? '503'} ${listener} ${key}`.toLowerCase(),
       };
     });
   }
@@ -164,6 +167,13 @@ export function maySee(rights: ViewRights, { origins }: Pick<Unit, 'origins'>): 
   return origins.every(
     (origin, index) => (index > 0 && rights.kinds.get(origin.kind)?.status === undefined) || rights.object(origin),
   );
+}
+
+/** Routes can read alike, such as the backends of a split, or routes that differ only in a hidden header value. */
+function numbered(name: string, counts: Map<string, number>): string {
+  const count = (counts.get(name) ?? 0) + 1;
+  counts.set(name, count);
+  return count === 1 ? name : `${name} (${count})`;
 }
 
 function hostText({ kind, value }: HostMatch): string {
