@@ -50,15 +50,15 @@ export async function objectStatuses(
   }
   const ids = [...own.values()].flatMap(idsOf);
   const stats = new Map<string, TrafficStats>();
-  const warnings = new Set<string>();
+  const warnings = new Map<string, string>();
   for (let from = 0; from < ids.length; from += maxNames) {
     const { rows, missing } = await readStats(sources.askFleet, { names: ids.slice(from, from + maxNames) });
     for (const row of rows) stats.set(row.id, row);
-    for (const { who, reason } of missing) warnings.add(`${who}: ${reason}`);
+    for (const { who, reason } of missing) warnings.set(who, `${who}: ${reason}`);
   }
   const result: Record<string, MemberStatus> = {};
   for (const object of objects) {
-    const parts = { units, own: own.get(keyOf(object)) ?? [], stats };
+    const parts = { units, own: own.get(keyOf(object)) ?? [], stats, warnings };
     const error = faultIn(sources.statuses.all.get(keyOf(object))?.conditions);
     const isServer =
       parts.own.some(({ kind }) => kind === 'owner' || kind === 'rule') || object.kind.endsWith('Server');
@@ -67,7 +67,7 @@ export async function objectStatuses(
       : { health: error, filters: filterStatuses(parts) };
     result[`eg-traffic-${object.namespace}/${object.name}/${member}`] = {
       spec: specOf(object, sources.compiling.kinds),
-      status: { ...status, ...(warnings.size === 0 ? {} : { missing: [...warnings] }) },
+      status: { ...status, ...(warnings.size === 0 ? {} : { missing: [...warnings.values()] }) },
       timestamp: Math.floor(Date.now() / 1000),
     };
   }
@@ -87,6 +87,8 @@ interface Parts {
   readonly units: Units;
   readonly own: readonly AnyUnit[];
   readonly stats: ReadonlyMap<string, TrafficStats>;
+  /** By the proxy or replica whose requests are missing from `stats`. */
+  readonly warnings: ReadonlyMap<string, string>;
 }
 
 function idsOf(own: readonly AnyUnit[]): string[] {
@@ -101,16 +103,20 @@ function trafficIds(own: readonly AnyUnit[]): string[] {
   return own.flatMap((unit) => (unit.kind === 'rule' ? unit.content.paths.map((_, at) => statsId(unit.name, at)) : []));
 }
 
-async function serverStatus(askFleet: AskFleet, { units, own, stats }: Parts, error: string) {
+async function serverStatus(askFleet: AskFleet, parts: Parts, error: string) {
+  const { own, stats } = parts;
   const all = sumStats(trafficIds(own).flatMap((id) => stats.get(id) ?? []));
   const isIdle = all === null || all.rates.m15.requests === 0;
-  const topN = isIdle ? [] : await topPaths(askFleet, units, own);
+  const topN = isIdle ? [] : await topPaths(askFleet, parts);
   const isRunning = own.some(({ kind }) => kind === 'owner' || kind === 'rule');
   return { state: isRunning ? 'running' : 'failed', ...(error === '' ? {} : { error }), ...statOf(all), topN };
 }
 
-/** The busiest, slowest and most failing endpoints, the busiest first. If proxies count no endpoints, the busiest routes. */
-async function topPaths(askFleet: AskFleet, units: Units, own: readonly AnyUnit[]) {
+/**
+ * The busiest, slowest and most failing endpoints, the busiest first. Returns the busiest routes instead if the proxies
+ * count no endpoints, or if a proxy reports its routes but not its endpoints.
+ */
+async function topPaths(askFleet: AskFleet, { units, own, warnings }: Parts) {
   const isParent = ({ kind, name }: AnyUnit): boolean =>
     kind === 'rule' || (kind === 'owner' && scopeOfUnit(name) !== 'Ingress');
   const query = {
@@ -123,7 +129,8 @@ async function topPaths(askFleet: AskFleet, units: Units, own: readonly AnyUnit[
   const sorts = ['requests', 'latency', 'failures'] as const;
   const lists = await Promise.all(sorts.map((sort) => readEndpoints(askFleet, { ...query, sort })));
   const endpoints = new Map(lists.flatMap(({ rows }) => rows).map((row) => [row.id, row]));
-  if (endpoints.size > 0) {
+  const isComplete = lists.every(({ missing }) => missing.every(({ who }) => warnings.has(who)));
+  if (endpoints.size > 0 && isComplete) {
     return [...endpoints.values()]
       .toSorted((a, b) => b.rates.m1.requests - a.rates.m1.requests)
       .map((row) => {

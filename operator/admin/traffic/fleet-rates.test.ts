@@ -3,15 +3,20 @@
 import { expect, it } from 'vitest';
 import { departuresQuestion } from '#operator/fleet/publish/sessions/departures.ts';
 import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
-import { type FullQuery, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
+import { endpointsQuestion, type FullQuery, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
 import { pageBytes, SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import { trafficOf } from '#proxy/runtime/main/fleet/traffic.ts';
 import { openStats, type ThreadStats } from '#proxy/telemetry/traffic/open-stats.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
+import { createCompiler, optionsOf } from '#test/support/extensions.ts';
+import { manifest, mock, route, server } from '#test/support/fixtures/manifests.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { objectStatus } from './easegress-status.ts';
 import { readEndpoints, readStats } from './read-stats.ts';
 
-it('are true for routes and endpoints, in every window', async () => {
+/** The proxy `old` acts like one of 0.10.0: it ignores `sinceSeconds`, reports no span and counts no endpoints. */
+function fleet() {
   const clock = new FakeClock();
   const proxies = new Map<string, ThreadStats>();
   const leftAt = new Map<string, number>();
@@ -30,8 +35,12 @@ it('are true for routes and endpoints, in every window', async () => {
   };
   const askFleet: AskFleet = async (question, input) => {
     const departures = Array.from(leftAt, ([proxy, at]) => ({ proxy, secondsAgo: (clock.now() - at) / 1000 }));
-    const valueOf = (stats: ThreadStats) => {
+    const valueOf = async (proxy: string, stats: ThreadStats) => {
       if (question === departuresQuestion || question === 'states') return departures;
+      if (proxy === 'old') {
+        const answer = await stats.answer({ ...(input as FullQuery), sinceSeconds: undefined });
+        return { ...answer, spanSeconds: undefined };
+      }
       const answer = question === trafficQuestion ? stats.answer : stats.endpoints;
       return trafficOf(
         { serving: 1, ask: async <T>(_: string, query: unknown) => [(await answer(query as FullQuery)) as T] },
@@ -39,9 +48,16 @@ it('are true for routes and endpoints, in every window', async () => {
       );
     };
     const sender = { session: '', replica: '', build: '', protocol: '' };
-    const answers = Array.from(proxies, async ([proxy, stats]) => ({ ...sender, proxy, value: await valueOf(stats) }));
-    return { answers: await Promise.all(answers), missing: [] };
+    const able = [...proxies].filter(([proxy]) => proxy !== 'old' || question !== endpointsQuestion);
+    const answers = able.map(async ([proxy, stats]) => ({ ...sender, proxy, value: await valueOf(proxy, stats) }));
+    const missing = able.length < proxies.size ? [{ who: 'proxy old', reason: 'unknown question', proxy: null }] : [];
+    return { answers: await Promise.all(answers), missing };
   };
+  return { join, leave, serve, askFleet };
+}
+
+it('are true for routes and endpoints, in every window', async () => {
+  const { join, leave, serve, askFleet } = fleet();
   const expectTrueRates = async (): Promise<void> => {
     for (const { rows } of [await readStats(askFleet, { kinds: ['route'] }), await readEndpoints(askFleet, {})]) {
       for (const { requests, failures } of Object.values(rows[0]?.rates ?? expect.fail('no row'))) {
@@ -63,4 +79,37 @@ it('are true for routes and endpoints, in every window', async () => {
   join('third');
   serve(30);
   await expectTrueRates();
+});
+
+it('are true beside a proxy of 0.10.0, shortly after another proxy has left', async () => {
+  const { join, leave, serve, askFleet } = fleet();
+  join('new');
+  join('old');
+  serve(120);
+  join('brief');
+  leave('brief');
+  serve(15);
+  const { m1 } = (await readStats(askFleet, { kinds: ['route'] })).rows[0]?.rates ?? expect.fail('no row');
+  expect(m1.requests).toBeCloseTo(20, 0);
+  expect(m1.failures / m1.requests).toBeCloseTo(0.1, 2);
+});
+
+it.each([
+  ['new', 'GET'],
+  ['old', undefined],
+])('count the requests of all proxies in `topN`, if the second proxy is %s', async (second, method) => {
+  const { join, serve, askFleet } = fleet();
+  join('first');
+  join(second);
+  serve(60);
+  const objects = objectsFromYaml(manifest(server('a', 80, [route('/', 'a')]), mock('a', '')));
+  const compiler = createCompiler();
+  compiler.update(objects.map((object) => ({ type: 'upsert', object })));
+  const store = { get: () => objects[0] };
+  const sources = { askFleet, compiler, store, statuses: { all: new Map() }, compiling: optionsOf() };
+  const [member] = Object.values(
+    (await objectStatus(sources, { kind: 'HTTPServer', namespace: 'default', name: 'a' })) ?? {},
+  );
+  const topN = member?.status['topN'] as { method?: string; count: number }[];
+  expect(topN.map((row) => [row.method, row.count])).toEqual([[method, 1200]]);
 });

@@ -78,7 +78,8 @@ async function gather(askFleet: AskFleet, question: string, query: FullQuery): P
     validated.set(raw, read);
     for (const one of read.missing) missing.set(one.who, one);
     proxies = read.answers.length;
-    return read.answers.map(({ value }) => value);
+    // A proxy of 0.10.0 reports no span. Without one, the counts of the others would be divided by the whole window.
+    return read.answers.map(({ value }) => ({ ...value, spanSeconds: value.spanSeconds ?? query.sinceSeconds }));
   };
   const { rows, isCut, isPartial } = await gatherTraffic(ask, query);
   return { rows: rows.map(statsOf), isCut, isPartial, proxies, missing: [...missing.values()] };
