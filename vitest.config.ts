@@ -30,7 +30,7 @@ process.env['EASEGRESS_EARLY_REFUSAL'] ??= 'false';
 // runner.
 const shared = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  setupFiles: ['test/support/fail-on-logged-errors.ts'],
+  setupFiles: ['test/support/fail-on-logged-errors.ts', 'test/support/reset-regexp-budget.ts'],
   retry,
 };
 
