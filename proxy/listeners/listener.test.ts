@@ -4,10 +4,10 @@ import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { connectionLimits } from '#proxy/protocols/http/limits.ts';
 import { answer, startHttp1, type Http1Harness } from '#test/support/harness/http1-harness.ts';
 import { listenerContent } from '#test/support/fixtures/listener-content.ts';
+import { settleSockets } from '#test/support/until.ts';
 import { openListener } from './listener.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
-const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 30));
 
 /** Waits until the port refuses connections. */
 async function untilRefused(harness: Http1Harness): Promise<void> {
@@ -16,7 +16,7 @@ async function untilRefused(harness: Http1Harness): Promise<void> {
     await client.until(() => client.closed || client.socket.readyState === 'open');
     if (client.error === 'ECONNREFUSED') return;
     client.reset();
-    await pause();
+    await settleSockets();
   }
 }
 
@@ -48,7 +48,7 @@ describe('a listener', () => {
     const clients = [harness.client(), harness.client(), harness.client()];
     for (const client of clients) client.send(get);
     await harness.until(() => harness.outcomes.length === 2);
-    await pause();
+    await settleSockets();
     expect(harness.requests).toHaveLength(2);
     expect(harness.listener.counters).toMatchObject({ open: 3, waiting: 1, turnedAway: 0 });
     expect(harness.connections[0]).toBe(2);
@@ -63,7 +63,7 @@ describe('a listener', () => {
     const first = harness.client().send(get);
     await first.untilReceived('200 OK');
     harness.client().send(get);
-    while (harness.listener.counters.waiting === 0) await pause();
+    while (harness.listener.counters.waiting === 0) await settleSockets();
     const third = harness.client();
     await third.untilEnd();
     expect(third.received).toBe('');
@@ -74,7 +74,7 @@ describe('a listener', () => {
     await using harness = await startHttp1({ content: { maxConnections: 1 } });
     harness.connections[0] = 1;
     const client = harness.client().send(get);
-    await pause();
+    await settleSockets();
     expect(harness.requests).toEqual([]);
     harness.connections[0] = 0;
     await client.untilReceived('200 OK');
@@ -85,7 +85,7 @@ describe('a listener', () => {
     const first = harness.client().send(get);
     await first.untilReceived('200 OK');
     const second = harness.client().send(get);
-    await pause();
+    await settleSockets();
     harness.listener.update(listenerContent({ maxConnections: 2, keepAlive: false }));
     expect(await second.untilEnd()).toContain('Connection: close');
     first.send(get);
@@ -158,7 +158,7 @@ describe('a listener', () => {
     }
     await ends[0]?.untilReceived('200 OK');
     ends[0]?.reset();
-    while (harness.listener.counters.open > 0) await pause();
+    while (harness.listener.counters.open > 0) await settleSockets();
     expect(harness.connections[0]).toBe(0);
   });
 });

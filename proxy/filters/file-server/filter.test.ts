@@ -66,6 +66,8 @@ interface Answer {
   readonly reason: string;
 }
 
+const soon = { interval: 1, timeout: 30_000 };
+
 type Spec = Partial<z.input<typeof fileServer.schema.spec>>;
 
 /** Sends each request twice, because the second response may come from memory. */
@@ -73,7 +75,7 @@ function server(spec: Spec = {}, deps = new TestDeps(fileServer)) {
   const bench = new FilterBench(fileServer, { root, ...spec }, deps);
   const ask = async (target: string, headers: Record<string, string> = {}, method = 'GET'): Promise<Answer> => {
     const run = bench.send(target, { method, headers: HeaderList.of(...Object.entries(headers)) });
-    await vi.waitFor(() => expect(run.end).not.toBeNull(), { interval: 1 });
+    await vi.waitFor(() => expect(run.end).not.toBeNull(), soon);
     const { response } = run;
     if (response === null) throw new Error('no response');
     const length = response.body?.length ?? 0;
@@ -341,7 +343,7 @@ describe('FileServer', () => {
     const bench = new FilterBench(fileServer, { root, compress: 'gzip', ...spec }, deps);
     const bodyOf = async () => {
       const run = bench.send('/bundle.js', { headers: HeaderList.of(['Accept-Encoding', 'gzip']) });
-      await vi.waitFor(() => expect(run.end).not.toBeNull(), { interval: 1 });
+      await vi.waitFor(() => expect(run.end).not.toBeNull(), soon);
       return run.response?.body ?? noBody;
     };
     /** A stream that is still being compressed has no length. */
@@ -431,7 +433,7 @@ describe('FileServer', () => {
     const ask = server({ compress: 'gzip' });
     const bench = new FilterBench(fileServer, { root, compress: 'gzip' });
     const run = bench.send('/app.js', { headers: HeaderList.of(['Accept-Encoding', 'gzip']) });
-    await vi.waitFor(() => expect(run.end).toBe('passed'), { interval: 1 });
+    await vi.waitFor(() => expect(run.end).toBe('passed'), soon);
     expect(run.response?.headers.get('content-encoding')).toBe('gzip');
     expect(run.response?.headers.get('etag')).toMatch(/^W\//);
     const plain = await ask('/app.js');

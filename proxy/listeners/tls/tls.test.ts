@@ -195,7 +195,9 @@ describe('an https listener', () => {
     ['nothing', ''],
     ['HTTP/2 in the clear', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
   ])('closes a connection that speaks %s, and releases its slot', async (_, text, reported = /^(?![^]*HTTP\/)/) => {
-    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 50 } });
+    // The timeout must not overtake a request that gets a response.
+    const limits = text.startsWith('GET') ? {} : { headerTimeout: 50 };
+    await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { limits });
     const client = new RawClient(harness.listener.port).send(text);
     expect(await client.untilEnd()).toMatch(reported);
     await client[Symbol.asyncDispose]();

@@ -6,6 +6,7 @@ import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { PushBody } from '#test/support/suites/memory-exchange.ts';
 import { answer, echo, startHttp1 } from '#test/support/harness/http1-harness.ts';
+import { settleSockets } from '#test/support/until.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 const post = (length: number): string => `POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: ${length}\r\n\r\n`;
@@ -15,7 +16,6 @@ const head = (status: number): { status: number; reason: string; headers: Header
   headers: new HeaderList(),
 });
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 20));
 
 describe('timeouts', () => {
   beforeEach(() => {
@@ -32,7 +32,7 @@ describe('timeouts', () => {
     vi.advanceTimersByTime(4000);
     for (let part = 0; part < 4; part++) {
       client.send(Buffer.alloc(64 * 1024));
-      await pause();
+      await settleSockets();
     }
     client.end();
     await client.until(({ closed }) => closed);
@@ -43,13 +43,13 @@ describe('timeouts', () => {
     await using harness = await startHttp1();
     const client = harness.client().send('GET / HTTP/1.1\r\nHo');
     await client.until(() => client.socket.readyState === 'open');
-    await pause();
+    await settleSockets();
     for (let second = 0; second < 14; second++) {
       client.send('s');
       await turn();
       vi.advanceTimersByTime(1000);
     }
-    await pause();
+    await settleSockets();
     expect(client.received).toBe('');
     vi.advanceTimersByTime(2000);
     expect(await client.untilEnd()).toMatch(/^HTTP\/1\.1 408 Request Timeout\r\n[^]*Connection: close\r\n\r\n$/);
@@ -63,7 +63,7 @@ describe('timeouts', () => {
     await client.untilReceived('\r\n\r\n');
     client.received = '';
     vi.advanceTimersByTime(4000);
-    await pause();
+    await settleSockets();
     expect(client.ended).toBe(false);
     vi.advanceTimersByTime(2000);
     expect(await client.untilEnd()).toBe('');
@@ -74,7 +74,7 @@ describe('timeouts', () => {
     await using harness = await startHttp1({ content: { keepAliveTimeout: 5000 } });
     const client = harness.client();
     await client.until(() => client.socket.readyState === 'open');
-    await pause();
+    await settleSockets();
     vi.advanceTimersByTime(6000);
     expect(await client.untilEnd()).toBe('');
   });
@@ -83,7 +83,7 @@ describe('timeouts', () => {
     await using harness = await startHttp1({ limits: { bodyTimeout: 5000 } });
     const client = harness.client().send(`${post(10)}abc`);
     await harness.until(() => harness.exchanges.length === 1);
-    await pause();
+    await settleSockets();
     vi.advanceTimersByTime(6000);
     expect(await client.untilEnd()).toMatch(/^HTTP\/1\.1 408/);
     expect(harness.bodies).toEqual(['error RequestTimeout']);
@@ -94,9 +94,9 @@ describe('timeouts', () => {
     await using harness = await startHttp1({ handler: () => {} });
     const client = harness.client().send(`${post(10)}abc`);
     await harness.until(() => harness.exchanges.length === 1);
-    await pause();
+    await settleSockets();
     vi.advanceTimersByTime(3_600_000);
-    await pause();
+    await settleSockets();
     expect([client.received, client.ended, harness.outcomes.length]).toEqual(['', false, 0]);
     echo(harness.exchanges[0] as Exchange);
     client.send('defghij');
@@ -116,7 +116,7 @@ describe('timeouts', () => {
     client.send(get);
     await harness.until(() => harness.exchanges.length === 1);
     source.push(Buffer.alloc(32 * 1024 * 1024));
-    await pause();
+    await settleSockets();
     expect(harness.outcomes).toEqual([]);
     vi.advanceTimersByTime(6000);
     await harness.until(() => harness.outcomes.length === 1);
@@ -132,7 +132,7 @@ describe('clients that leave', () => {
       await using harness = await startHttp1({ handler: () => {}, limits: { halfCloseTimeout: 5000 } });
       harness.client().send(get).end();
       await harness.until(() => harness.exchanges.length === 1);
-      await pause();
+      await settleSockets();
       vi.advanceTimersByTime(4000);
       expect(harness.outcomes).toEqual([]);
       vi.advanceTimersByTime(2000);
@@ -149,7 +149,7 @@ describe('clients that leave', () => {
       await using harness = await startHttp1({ handler: (exchange) => exchange.respond(head(200), source) });
       const client = harness.client().send(get).end();
       await client.untilReceived('\r\n\r\n');
-      await pause();
+      await settleSockets();
       vi.advanceTimersByTime(3_600_000);
       source.push(Buffer.from('whole'));
       source.end();
@@ -166,7 +166,7 @@ describe('clients that leave', () => {
       await using harness = await startHttp1({ handler: (exchange) => exchange.respond(head(200), source) });
       const client = harness.client().send(get).end();
       await client.untilReceived('\r\n\r\n');
-      await pause();
+      await settleSockets();
       for (let n = 0; n < 20; n++) {
         source.push(Buffer.from(`event ${n};`));
         await client.untilReceived(`event ${n};`);
@@ -233,7 +233,7 @@ describe('clients that leave', () => {
     await using harness = await startHttp1({ handler: () => {} });
     const client = harness.client().send(get).end();
     await harness.until(() => harness.exchanges.length === 1);
-    await pause();
+    await settleSockets();
     answer(harness.exchanges[0] as Exchange, 'still here');
     expect(await client.untilEnd()).toMatch(/Connection: close\r\n\r\nstill here$/);
   });
@@ -291,7 +291,7 @@ describe('unwanted bodies', () => {
     });
     const client = harness.client().send(post(30_000) + 'b'.repeat(30_000));
     await harness.until(() => harness.exchanges.length === 1);
-    await pause();
+    await settleSockets();
     answer(harness.exchanges[0] as Exchange, 'x');
     await client.untilReceived('\r\n\r\nx');
     expect(client.received).not.toContain('Connection: close');
@@ -330,7 +330,7 @@ describe('back-pressure', () => {
     const client = harness.client();
     for (let i = 0; i < 2000; i++) client.send(get);
     await harness.until(() => harness.exchanges.length === 1);
-    await pause();
+    await settleSockets();
     expect(harness.requests).toHaveLength(1);
     sources[0]?.end();
     await harness.until(() => harness.exchanges.length === 2);
@@ -353,7 +353,7 @@ describe('back-pressure', () => {
     let before = -1;
     while (before !== answered) {
       before = answered;
-      await pause();
+      await settleSockets();
     }
     expect(answered).toBeLessThan(count);
     client.socket.resume();

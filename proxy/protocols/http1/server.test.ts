@@ -8,6 +8,7 @@ import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { PushBody } from '#test/support/suites/memory-exchange.ts';
 import { answer, echo, startHttp1 } from '#test/support/harness/http1-harness.ts';
+import { settleSockets } from '#test/support/until.ts';
 
 const get = (lines = '', target = '/'): string => `GET ${target} HTTP/1.1\r\nHost: a.test\r\n${lines}\r\n`;
 const ok = (...fields: [string, string][]): { status: number; reason: string; headers: HeaderList } => ({
@@ -276,7 +277,7 @@ describe('order and interim responses', () => {
       .client()
       .send('POST / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\nConnection: close\r\n\r\n');
     await harness.until(() => parked.length === 1);
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await settleSockets();
     expect(client.received).toBe('');
     echo(parked[0] as Exchange);
     await client.untilReceived('HTTP/1.1 100 Continue\r\n\r\n');
@@ -330,7 +331,7 @@ describe('upgrades', () => {
     const client = harness.client().send(`${websocket}early `);
     await harness.until(() => parked.length === 1);
     client.send('bird ');
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await settleSockets();
     const exchange = parked[0] as Exchange;
     expect(exchange.head.headers.get('upgrade')).toBe('websocket');
     const back = new PushBody();
