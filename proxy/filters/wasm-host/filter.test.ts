@@ -281,7 +281,9 @@ describe('a run that fails', () => {
     ['exits', call('wasi_snapshot_preview1.proc_exit', 3), 'exited with code 3'],
   ])('gets 500 if it %s, and the next run works', async (_, code, reason) => {
     const module = wasmModule(shown(value(Buffer.from('half done'))), when(has('Flag'), code));
-    const bench = await FilterBench.prepared(wasmHost, specOf(module, { timeout: '20ms' }));
+    // A garbage collection counts as CPU time of the run, so the other faults get the longest limit.
+    const timeout = reason.includes('20 ms') ? '20ms' : '1s';
+    const bench = await FilterBench.prepared(wasmHost, specOf(module, { timeout }));
     const failed = bench.send('/', flagged());
     expect([outcome(failed), failed.text, reasonOf(failed)]).toEqual([
       'wasmError 500',

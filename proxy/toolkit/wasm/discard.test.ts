@@ -1,3 +1,5 @@
+// Isolated: it measures the buffers of the process, and a garbage collection would free those of other test files.
+
 import { expect, it } from 'vitest';
 import { discard } from './discard.ts';
 import type { Memory } from './engine.ts';
