@@ -36,12 +36,14 @@ describe('two data threads', () => {
     expect(await bodies(world, port)).toEqual(new Set(['third']));
   });
 
-  it('fail independently: of sixteen keep-alive connections, those of the other thread survive, and all slots are freed', async () => {
+  it('fail independently: the keep-alive connections of the other thread survive, and all slots are freed', async () => {
     const port = await reservePort();
-    const web16 = manifest(server('web', port, [route('/', 'a')], { maxConnections: 16 }), mock('a', 'a'));
-    await using world = await startWorld({ threads: 2, manifests: { 'web.yaml': web16 } });
+    // The kernel spreads connections at random. The chance that one thread gets all of them is below 1e-9.
+    const count = 32;
+    const limited = manifest(server('web', port, [route('/', 'a')], { maxConnections: count }), mock('a', 'a'));
+    await using world = await startWorld({ threads: 2, manifests: { 'web.yaml': limited } });
     await using open = new AsyncDisposableStack();
-    const connections = Array.from({ length: 16 }, () => open.use(new KeptConnection(port)));
+    const connections = Array.from({ length: count }, () => open.use(new KeptConnection(port)));
     for (const connection of connections) expect((await connection.ask(get('/'))).body).toBe('a');
     const { threads } = world.proxy().runtime;
     await threads.kill(0);
@@ -54,11 +56,11 @@ describe('two data threads', () => {
       ),
     );
     const alive = outcomes.filter((outcome) => outcome === 'a').length;
-    expect(outcomes.filter((outcome) => outcome === 'cut')).toHaveLength(16 - alive);
+    expect(outcomes.filter((outcome) => outcome === 'cut')).toHaveLength(count - alive);
     expect(alive).toBeGreaterThan(0);
-    expect(alive).toBeLessThan(16);
+    expect(alive).toBeLessThan(count);
     await threads.started();
-    const more = Array.from({ length: 16 - alive }, () => open.use(new KeptConnection(port)));
+    const more = Array.from({ length: count - alive }, () => open.use(new KeptConnection(port)));
     for (const connection of more) expect((await connection.ask(get('/'))).body).toBe('a');
   });
 

@@ -102,7 +102,8 @@ describe('the standby of a Service', () => {
     expect(explained).toMatch(
       /upstream .*main.*; it does not get this request\n.*upstream .*spare.*; it gets this request/,
     );
-    expect(explained).not.toContain('503');
+    // A port number may contain these digits.
+    expect(explained).not.toMatch(/\b503\b/);
   });
 
   it('counts as a failure of the main Service', async () => {
