@@ -22,7 +22,7 @@ import { assemblePlane, countCachedNames, logThrough } from './worker/thread.ts'
 
 /**
  * Node cuts small buffers from a shared block, which stays in memory for as long as any of those buffers. Each TLS
- * connection keeps such a buffer, with its ALPN names, and with Node 26's default would keep a block of 64 KiB.
+ * connection to a server keeps such a buffer, with its ALPN names, and with Node 26's default would keep 64 KiB.
  */
 const bufferPoolBytes = 8 * 1024;
 

@@ -371,7 +371,8 @@ export class TlsAcceptor {
       requestCert: clientAuth !== 'none',
       // admits() refuses clients, because Node would close the connection without an alert.
       rejectUnauthorized: false,
-      ALPNProtocols: [...(deps.alpn ?? alpnNames)],
+      // With ALPNProtocols, each connection would keep a copy of the names, and with it a whole block of Node's buffer pool.
+      ALPNCallback: ({ protocols }) => (deps.alpn ?? alpnNames).find((name) => protocols.includes(name)),
       handshakeTimeout: this.owner.handshakeTimeout,
       SNICallback: contextByName(
         (name, socket) => this.contextFor(name, socket) ?? (served === null ? this.defaultContext() : undefined),

@@ -116,7 +116,8 @@ export class WriteBatch {
       const copied = parts.length > 1 && (isSmall || this.canShare || (this.isTls && this.queued <= tlsRecordBytes));
       // Marked as blocked during the write, so that data queued from a callback waits for the result.
       this.blocked = !(copied ? this.writeCopy(parts) : this.write(parts));
-      this.parts = parts.length === 1 ? (parts.pop(), parts) : [];
+      // Not replaced, because a discarded array in the old generation would retain its parts until a full collection.
+      while (parts.length > 0) parts.pop();
       this.queued = 0;
       if (copied) this.lent?.copied();
       else this.lent?.handedOver();

@@ -170,6 +170,8 @@ export class FrameWriter {
       this.parts = [];
       this.queued = 0;
       this.blocked = !this.write(parts, queued);
+      // A discarded array in the old generation would retain its buffers until a full collection.
+      parts.length = 0;
       this.lent?.handedOver();
     }
     this.owner.flushed();

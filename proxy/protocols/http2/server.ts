@@ -37,7 +37,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
   private readonly context: ServerContext;
   private readonly connection: Connection;
   /** Completed responses that the kernel may not have accepted yet. */
-  private unsettled: ServerStream[] = [];
+  private readonly unsettled: ServerStream[] = [];
   /** Idle timeout, or the time of the final GOAWAY. */
   private deadline: number;
   private draining = false;
@@ -214,10 +214,8 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
   }
 
   private settleAll(): void {
-    const { unsettled } = this;
-    if (unsettled.length === 0) return;
-    this.unsettled = [];
-    for (const stream of unsettled) stream.settle();
+    // A discarded array in the old generation would retain its streams, with their requests, until a full collection.
+    for (const stream of this.unsettled.splice(0)) stream.settle();
   }
 
   private get unsent(): boolean {

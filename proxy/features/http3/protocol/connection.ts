@@ -43,9 +43,10 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   private readonly clientStreams: ClientStreams;
   private readonly controlId: number;
   private readonly control: StreamWriter;
-  private scheduled: RequestStream[] = [];
+  /** Emptied in place, like `unsettled`: a discarded array in the old generation would retain its requests. */
+  private readonly scheduled: RequestStream[] = [];
   /** Finished exchanges, which are reported to logs and metrics after their packets are sent. */
-  private unsettled: ServerStream[] = [];
+  private readonly unsettled: ServerStream[] = [];
   private state: 'open' | 'draining' | 'final' | 'over' | 'reported' = 'open';
   /** Idle timeout, or the time of the final GOAWAY. */
   private deadline: number;
@@ -146,8 +147,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     this.control.write(null);
     let written = 0;
     while (this.scheduled.length > 0) {
-      const round = this.scheduled.sort((a, b) => a.urgency - b.urgency || a.servedAt - b.servedAt);
-      this.scheduled = [];
+      const round = this.scheduled.splice(0).sort((a, b) => a.urgency - b.urgency || a.servedAt - b.servedAt);
       for (const request of round) {
         request.isScheduled = false;
         const bytes = request.run();
@@ -161,9 +161,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
 
   /** Called when the packets of the turn are sent. Returns true once, when the connection has ended. */
   afterTurn(): boolean {
-    const { unsettled } = this;
-    if (unsettled.length > 0) this.unsettled = [];
-    for (const exchange of unsettled) exchange.settle();
+    if (this.unsettled.length > 0) for (const exchange of this.unsettled.splice(0)) exchange.settle();
     if (this.state !== 'over') return false;
     this.state = 'reported';
     this.context.onClosed(this);
