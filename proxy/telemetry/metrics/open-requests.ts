@@ -18,7 +18,7 @@ export interface OpenRequest {
   /** Empty until the request has been routed. */
   readonly owner: string;
   readonly rule: string;
-  readonly path: Pick<CompiledPath, 'key' | 'exact' | 'prefix' | 'place'> | null;
+  readonly path: Pick<CompiledPath, 'key' | 'index' | 'exact' | 'prefix' | 'place'> | null;
   /** The response has begun. */
   readonly answered: boolean;
 }

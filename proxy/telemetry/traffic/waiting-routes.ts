@@ -14,7 +14,7 @@ export function waitingRoutes(requests: Iterable<OpenRequest>, now: number): Ite
     states.set(path, {
       unit: path.place?.rule ?? rule,
       kind: waitingKind,
-      subject: waitingSubject(path.exact, path.prefix),
+      subject: waitingSubject(path.place?.pathIndex ?? path.index, path.exact, path.prefix),
       state: 'waiting',
       degraded: false,
       reason: `no response has begun after ${minWaitMs / 1000} s`,

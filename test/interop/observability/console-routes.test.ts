@@ -44,7 +44,7 @@ test('a link shows the same route after a path is added above it', async () => {
   expect(opened.faults).toEqual([]);
 });
 
-test('a route whose requests hang is not healthy, unlike its neighbour', async () => {
+test('a route whose requests hang is not healthy, unlike its neighbours', async () => {
   let hangs = false;
   await using origin = createServer(({ url }, response) => {
     if (!hangs || url !== '/stuck') response.end();
@@ -52,7 +52,11 @@ test('a route whose requests hang is not healthy, unlike its neighbour', async (
   await new Promise<void>((resolve) => origin.listen(0, '127.0.0.1', resolve));
   const port = await reservePort();
   const site = manifest(
-    server('site', port, [route('/stuck', 'app'), route('/fine', 'app')]),
+    server('site', port, [
+      route('/stuck', 'app', { methods: ['POST'] }),
+      route('/stuck', 'app'),
+      route('/fine', 'app'),
+    ]),
     proxying('app', (origin.address() as AddressInfo).port),
   );
   await using opened = await openConsole(browser, { 'site.yaml': site });
@@ -67,6 +71,7 @@ test('a route whose requests hang is not healthy, unlike its neighbour', async (
   const waiting = fetch(`http://127.0.0.1:${port}/stuck`, client).catch(() => null);
   await shows(page, /requests waiting\s+\/stuck/);
   await shows(page, /healthy\s+\/fine/);
+  expect(await page.getByText('requests waiting').count()).toBe(1);
   await inspect(page, 'routes-waiting');
   client.abort();
   await waiting;

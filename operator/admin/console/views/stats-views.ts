@@ -109,7 +109,7 @@ export async function routesWithTraffic(
 
 function isWaiting({ rule, index }: Route, { states }: StatesPage): boolean {
   const { path = '', pathPrefix = '' } = rule.content.paths[index] ?? {};
-  const own = waitingSubject(path, pathPrefix);
+  const own = waitingSubject(index, path, pathPrefix);
   return states.some(({ kind, unit, subject }) => kind === waitingKind && unit === rule.name && subject === own);
 }
 

@@ -40,8 +40,9 @@ export const overloadKind = 'overload';
 /** The kind of the states that say that a route has requests without a response. Their unit is the route's rule. */
 export const waitingKind = 'waiting';
 
-export function waitingSubject(exactPath: string, pathPrefix: string): string {
-  return shortened(`a request for ${exactPath || pathPrefix || 'a route'}`, maxStateText);
+/** `index` is the route's position in its rule, because several routes may have the same path. */
+export function waitingSubject(index: number, exactPath: string, pathPrefix: string): string {
+  return shortened(`a request for route ${index + 1} ${exactPath || pathPrefix}`.trimEnd(), maxStateText);
 }
 
 export const maxStates = 200;
