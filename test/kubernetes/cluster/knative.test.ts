@@ -71,13 +71,19 @@ beforeAll(async () => {
   // poll.
   const [whole = ''] = printed.replaceAll('\u0016', '').split(/^goroutine /m, 1);
   output = whole.replaceAll(/^.*v1 Endpoints is deprecated.*\n/gm, '');
-  if (!/^PASS$/m.test(output)) console.error(output);
+  if (!/^PASS$/m.test(output)) console.error(output, await failedRequests());
 }, 25 * minutes);
 
 afterAll(async () => {
   await command('helm', ['uninstall', 'knative', '-n', namespace, '--ignore-not-found']);
   await command('kubectl', ['delete', 'namespace', namespace, 'serving-tests', '--ignore-not-found', '--wait=false']);
 });
+
+/** The lines of the access log with a status of 5xx. Unlike the responses, they have the cause. */
+async function failedRequests(): Promise<string> {
+  const logs = await command('kubectl', ['logs', '-n', namespace, '-l=app.kubernetes.io/component=proxy', '--tail=-1']);
+  return logs.match(/^.*"status":5\d\d.*$/gm)?.join('\n') ?? '';
+}
 
 async function importTestImages(suite: string): Promise<void> {
   for (const name of ['runtime', 'httpproxy', 'timeout', 'wsserver', 'retry', 'grpc-ping']) {
