@@ -138,7 +138,7 @@ await test('a result ends the pipeline, and must be declared', async () => {
   );
   assert.deepEqual([result, response.status], ['old', 503]);
   await assert.rejects(runFilter(filterOf(() => 'other')), /not among `results`/);
-  await assert.rejects(runFilter(filterOf((ctx) => void ctx.respond({}))), /write `return ctx.respond/);
+  assert.equal((await runFilter(filterOf((ctx) => void ctx.respond({})))).result, 'responded');
 });
 
 await test('one instance of a filter changes the responses to several requests', async () => {
