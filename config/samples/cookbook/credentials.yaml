@@ -14,7 +14,8 @@
 #     401
 #     no body
 #   curl -H 'X-Date: 20260101T000000Z' -H 'X-Content-Sha256: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855' -H 'Authorization: HMAC-SHA256 Credential=AKID/20260101/request, SignedHeaders=host;x-content-sha256;x-date, Signature=5a8222e7a633c3df1ec534282b72355ba4e7dca13d785ac37f832395dc2765bf' http://credentials.localhost:8080/signature
-#     server gets GET /signature
+#     401
+#     no body
 #   curl http://credentials.localhost:8080/signature
 #     401
 #     no body
@@ -105,6 +106,7 @@ spec:
   filters:
     - name: signature
       kind: Validator
+      # A signature is valid for 15 minutes. The signed request at the top of this file is older, and so is refused.
       signature:
         accessKeys:
           AKID: SECRET

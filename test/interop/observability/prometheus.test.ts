@@ -73,6 +73,7 @@ beforeAll(async () => {
     object('MQTTProxy', 'devices', {
       address: '127.0.0.1',
       port: brokerPort,
+      anonymous: true,
       rules: ['Connect', 'Publish'].map((packetType) => ({ when: { packetType }, pipeline: 'bans' })),
     }),
     pipeline('bans', [{ name: 'bans', kind: 'ConnectControl', bannedClients: ['banned'], bannedTopics: ['banned'] }]),
