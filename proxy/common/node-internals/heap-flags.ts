@@ -83,13 +83,19 @@ export function keepHeapsSmall(): void {
 
 /**
  * Lowers the operator's peak of memory. So much survives its initial compile that V8 would grow both generations as far
- * as it can. Returns a function that lets the young generation grow again. The old one stays limited, because steady
- * changes would fill it with three times its live size in garbage.
+ * as it can. The old one gets half its usual room, because a collection at the end of that compile would otherwise
+ * leave room for all garbage of the first push.
+ *
+ * Returns a function that ends these limits. The old generation then keeps `limitedGrowth`, because steady changes would
+ * fill it with three times its live size in garbage.
  */
 export function limitOperatorHeap(): () => void {
-  setOptionalFlag(limitedGrowth);
+  setOptionalFlag('--heap-growing-percent=20');
   const young = holdYoungGeneration();
-  return () => young[Symbol.dispose]();
+  return () => {
+    setOptionalFlag(limitedGrowth);
+    young[Symbol.dispose]();
+  };
 }
 
 /** For the threads of functions. The size of a heap only reflects a function's usage if little of the heap is garbage. */
