@@ -2,6 +2,7 @@
 
 import { routeName, unitOf, type Units } from '#operator/admin/traffic/names.ts';
 import { titleOf } from '#operator/resources/object.ts';
+import { cronTokenHeader } from '#proxy/common/contract/cron.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import { forMarkup } from '#proxy/common/primitives/text/markup.ts';
 import type { Redacted } from '#proxy/telemetry/samples/redact.ts';
@@ -49,8 +50,8 @@ export function coverage(units: Units, reached: ReadonlySet<string>): { total: n
       for (const [index, title] of routesOf(units, rule).entries()) {
         const path = paths[index];
         if (path === undefined || path.redirect !== undefined) continue;
-        // Skip the route that selects a function by header, because it duplicates the function's own route.
-        if (path.headers.some(({ key }) => key === 'X-FaaS-Func-Name')) continue;
+        // The route that selects a function by header duplicates the function's own. Only the operator has a cron token.
+        if (path.headers.some(({ key }) => key === 'X-FaaS-Func-Name' || key === cronTokenHeader)) continue;
         const key = JSON.stringify([title, path.headers, path.queries, path.pipeline]);
         routes.set(key, { title, isReached: routes.get(key)?.isReached === true || reached.has(`${rule} ${index}`) });
       }
