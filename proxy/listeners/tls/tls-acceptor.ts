@@ -364,6 +364,7 @@ export class TlsAcceptor {
   private createServer(served: ServedCertificate | null, secret: TicketSecret): Server {
     const { clientAuth, ca, crl } = this.content;
     const { deps } = this;
+    const names = deps.alpn ?? alpnNames;
     const server = createServer({
       ...this.contextOptions(served),
       ticketKeys: ticketKeys(secret, { listener: deps.listener, clientAuth, ca, crl }),
@@ -372,7 +373,8 @@ export class TlsAcceptor {
       // admits() refuses clients, because Node would close the connection without an alert.
       rejectUnauthorized: false,
       // With ALPNProtocols, each connection would keep a copy of the names, and with it a whole block of Node's buffer pool.
-      ALPNCallback: ({ protocols }) => (deps.alpn ?? alpnNames).find((name) => protocols.includes(name)),
+      // A callback can only choose a name or refuse the client, so a route without names has none.
+      ...(names.length > 0 && { ALPNCallback: ({ protocols }) => names.find((name) => protocols.includes(name)) }),
       handshakeTimeout: this.owner.handshakeTimeout,
       SNICallback: contextByName(
         (name, socket) => this.contextFor(name, socket) ?? (served === null ? this.defaultContext() : undefined),
