@@ -374,7 +374,7 @@ export class TlsAcceptor {
       rejectUnauthorized: false,
       // With ALPNProtocols, each connection would keep a copy of the names, and with it a whole block of Node's buffer pool.
       // A callback can only choose a name or refuse the client, so a route without names has none.
-      ...(names.length > 0 && { ALPNCallback: ({ protocols }) => names.find((name) => protocols.includes(name)) }),
+      ALPNCallback: names.length === 0 ? undefined : ({ protocols }) => names.find((name) => protocols.includes(name)),
       handshakeTimeout: this.owner.handshakeTimeout,
       SNICallback: contextByName(
         (name, socket) => this.contextFor(name, socket) ?? (served === null ? this.defaultContext() : undefined),
