@@ -122,6 +122,8 @@ export class RawQuic implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    // A result that has already arrived may still lead to another command, which the ended program cannot read.
+    this.child.stdin.on('error', () => {});
     this.child.kill();
   }
 }
