@@ -87,7 +87,7 @@ interface Parts {
   readonly units: Units;
   readonly own: readonly AnyUnit[];
   readonly stats: ReadonlyMap<string, TrafficStats>;
-  /** By the proxy or replica whose requests are missing from `stats`. */
+  /** Why requests are missing from `stats`. The key names the proxy or replica that has them. */
   readonly warnings: ReadonlyMap<string, string>;
 }
 
