@@ -40,6 +40,33 @@ const stable = [
 ];
 const others = ['headers/tags', 'host-rewrite', 'httpoption'];
 
+/**
+ * The proxy Pod of the cases `visibility` has no readiness probe, so on a busy node it becomes an endpoint before it
+ * listens. The gateway relies on endpoints, and every Pod of Knative Serving has a probe, so this policy adds one.
+ */
+const readinessProbes = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: readiness-probes}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: serving-tests}}
+    resourceRules: [{apiGroups: [''], apiVersions: [v1], resources: [pods], operations: [CREATE]}]
+  matchConditions: [{name: no-probe, expression: '!has(object.spec.containers[0].readinessProbe)'}]
+  mutations:
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: >
+          [JSONPatch{op: 'add', path: '/spec/containers/0/readinessProbe', value: {
+            'periodSeconds': dyn(1), 'tcpSocket': dyn({'port': object.spec.containers[0].ports[0].containerPort})}}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: readiness-probes}
+spec: {policyName: readiness-probes}
+`;
+
 let output = '';
 
 beforeAll(async () => {
@@ -47,6 +74,7 @@ beforeAll(async () => {
   await importTestImages(suite);
   await command('kubectl', ['apply', '-f', join(suite, 'ingress.yaml')]);
   await command('kubectl', ['create', 'namespace', 'serving-tests']);
+  await command('kubectl', ['apply', '-f', '-'], readinessProbes);
   const values = '--set=className=knative,knative.enabled=true,crds.install=false,webhook.enabled=false';
   await command('helm', ['install', 'knative', chartFolder, '-n', namespace, '--create-namespace', '--wait', values]);
   const flags = [
@@ -75,6 +103,7 @@ beforeAll(async () => {
 }, 25 * minutes);
 
 afterAll(async () => {
+  await command('kubectl', ['delete', '--ignore-not-found', '-f', '-'], readinessProbes);
   await command('helm', ['uninstall', 'knative', '-n', namespace, '--ignore-not-found']);
   await command('kubectl', ['delete', 'namespace', namespace, 'serving-tests', '--ignore-not-found', '--wait=false']);
 });
