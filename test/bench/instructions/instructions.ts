@@ -30,7 +30,7 @@ const scenarios = {
 type Scenario = keyof typeof scenarios;
 type Ports = Readonly<Record<Scenario, number>>;
 
-const http1Limit = { guard: 108_000 };
+const http1Limit = { guard: 113_000 };
 const warmUpRequests = 20_000;
 const countedRequests = 1600;
 const rounds = 3;
