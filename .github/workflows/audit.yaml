@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with: { persist-credentials: false }
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci
       # This also fails if Node or the firewall's rules and engine lack a security fix, or if a check gets no answer.
       - run: npm run audit

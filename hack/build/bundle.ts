@@ -60,9 +60,8 @@ const requestPath = [
 ].map((start) => `proxy/${start}`);
 
 const entry = `#!/usr/bin/env node
-var version = process.versions.node.split('.').map(Number);
-if (version[0] < 24 || (version[0] === 24 && version[1] < 12)) {
-  console.error('easegress needs Node 24.12 or newer; this is Node ' + process.versions.node + '.');
+if (parseInt(process.versions.node, 10) < 26) {
+  console.error('easegress needs Node 26 or newer; this is Node ' + process.versions.node + '.');
   console.error('Install a newer one from https://nodejs.org/en/download, or use the installed command, which fetches one.');
   process.exit(1);
 }
@@ -83,7 +82,7 @@ const options = {
   minifySyntax: true,
   platform: 'node',
   format: 'esm',
-  target: 'node24',
+  target: 'node26',
   // The default form reads a file beside its source.
   alias: { '@platformatic/wasm-utils': '@platformatic/wasm-utils/bundled' },
   banner: { js: requireBanner },

@@ -42,7 +42,7 @@ it('warns on a platform that has no digest of this version, and fails there for 
 const major = Number.parseInt(testedNode);
 
 it.each([
-  ['24.12.0', [expect.stringContaining('older')]],
+  ['26.0.0', [expect.stringContaining('older')]],
   ['26.9.0', [expect.stringContaining('older')]],
   [testedNode, []],
   [`${major}.999.0`, []],

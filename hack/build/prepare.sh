@@ -31,5 +31,5 @@ fi
 [ -e node_modules/esbuild ] || npm ci --no-global --include=dev --no-audit --no-fund
 
 # npm 10 runs this script even if scripts are off, and then has installed no Node. The command builds itself instead.
-node -e 'process.exit(process.features.typescript && parseInt(process.versions.node) >= 24 ? 0 : 1)' || exit 0
+node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' || exit 0
 exec node hack/build/bundle.ts

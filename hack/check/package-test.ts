@@ -1,4 +1,4 @@
-// `npm run test:package`: tests what a user with Node 20 installs. It installs the packed tarball into an empty folder
+// `npm run test:package`: tests what a user installs. It installs the packed tarball into an empty folder
 // and as a global command, and the committed state of this clone from a git URL with scripts disabled. `-- --all` adds
 // the other installations from git, each of which builds the project again. Each installed `easegress` serves a
 // manifest and must answer a request.
@@ -30,9 +30,12 @@ try {
   const tarball = path.join(work, readdirSync(work).find((name) => name.endsWith('.tgz')) ?? '');
   // The committed state of the project. npm 12 needs explicit permission to install a package from git.
   const git = [`git+file://${root}`, '--allow-git=all'];
-  await useOldNode(work);
   const first = await installLocally('tarball', [tarball]);
-  await checkFetching(first, work);
+  {
+    using _oldNode = await useOldNode(work);
+    await checkFetching(first, work);
+    await checkProcess(first, work);
+  }
   // npm links a global installation from git to a temporary folder, and only our script would correct that.
   const noScripts = ['--ignore-scripts', '--install-links'];
   const others = await Promise.all([
@@ -47,7 +50,6 @@ try {
       : []),
   ]);
   const bins = [first, ...others];
-  await checkProcess(first, work);
   await inlineFunction(first);
   for (const bin of bins) await serve(bin, bin === first ? '0' : '2');
   for (const bin of bins) await manual(bin);

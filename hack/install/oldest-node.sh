@@ -2,7 +2,7 @@
 # Installs the oldest Node that the launcher accepts, and prints the folder of the program. Safe to run again.
 set -euo pipefail
 
-version=$(sed -n 's/.*Node \([0-9.]*\) or newer is needed.*/\1.0/p' "$(dirname "$0")/../launcher/downloads.js")
+version=$(sed -n 's/.*Node \([0-9]*\) or newer is needed.*/\1.0.0/p' "$(dirname "$0")/../launcher/downloads.js")
 package=$(command node -p '`node-${process.platform}-${process.arch}`.replace("darwin-arm64", "bin-$&")')
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/oldest-node-$version"
 if ! [ -e "$cache/complete" ]; then

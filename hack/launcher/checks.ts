@@ -13,16 +13,18 @@ const run = promisify(execFile);
 const manifest = (port: number): string =>
   JSON.stringify({ kind: 'HTTPServer', name: 'a', port, address: '127.0.0.1', rules: [] });
 
-/** From now on, the commands that this process starts find Node 20 and an empty cache. */
-export async function useOldNode(work: string): Promise<void> {
+/** Until disposal, the commands that this process starts find Node 24. Their cache is empty at first. */
+export async function useOldNode(work: string): Promise<Disposable> {
   const folder = path.join(work, 'old-node');
   const isAppleSilicon = process.platform === 'darwin' && process.arch === 'arm64';
   const name = `${isAppleSilicon ? 'node-bin' : 'node'}-${process.platform}-${process.arch}`;
-  await run('npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', `${name}@20.20.2`]);
-  const others = (process.env['PATH'] ?? '').split(path.delimiter).filter((one) => !one.includes('node_modules'));
+  await run('npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', `${name}@24.12.0`]);
+  const usual = process.env['PATH'] ?? '';
+  const others = usual.split(path.delimiter).filter((one) => !one.includes('node_modules'));
   process.env['PATH'] = [path.join(folder, 'node_modules', name, 'bin'), ...others].join(path.delimiter);
   process.env['EASEGRESS_CACHE'] = path.join(work, 'cache');
-  assert.equal((await run('node', ['--version'])).stdout, 'v20.20.2\n');
+  assert.equal((await run('node', ['--version'])).stdout, 'v24.12.0\n');
+  return { [Symbol.dispose]: () => void (process.env['PATH'] = usual) };
 }
 
 /** `bin` must not have run yet. */
@@ -31,7 +33,7 @@ export async function checkFetching(bin: string, work: string): Promise<void> {
   const cache = path.join(work, 'cache');
 
   const off = version({ EASEGRESS_NO_DOWNLOAD: '1' });
-  assert.match(off.stderr, /this is Node 20\.20\.2; install a newer Node/);
+  assert.match(off.stderr, /this is Node 24\.12\.0; install a newer Node/);
   assert.deepEqual([off.status, existsSync(cache)], [1, false]);
 
   // A fake npm that delivers a package with the wrong digest.
@@ -43,12 +45,12 @@ export async function checkFetching(bin: string, work: string): Promise<void> {
   assert.deepEqual([refused.status, readdirSync(cache)], [1, []]);
 
   for (const { stderr } of await Promise.all([run(bin, ['version']), run(bin, ['version'])]))
-    assert.match(stderr, /^$|this is Node 20\.20\.2\. Fetching Node/);
+    assert.match(stderr, /^$|this is Node 24\.12\.0\. Fetching Node/);
   const platform = `${process.platform}-${process.arch}`;
   const pin = new Map(Object.entries(nodePins)).get(platform);
   assert.deepEqual(readdirSync(cache), [`node-${pin?.version}-${platform}`]);
   assert.equal(version({}).stderr, '');
-  assert.equal((await run('node', ['--version'])).stdout, 'v20.20.2\n');
+  assert.equal((await run('node', ['--version'])).stdout, 'v24.12.0\n');
   console.log('launcher: fetches Node once, checks its digest, and can be turned off');
 }
 

@@ -22,6 +22,19 @@ const cache =
 const platform = `${process.platform}-${process.arch}`;
 const dayMs = 86_400_000;
 const isOff = !['', '0', 'false'].includes(env['EASEGRESS_NO_DOWNLOAD'] ?? '');
+const installNode = 'install a newer Node from https://nodejs.org/en/download';
+
+/**
+ * Fetches a replacement for a Node that is too old, and returns its path. Throws an error with the remedy.
+ * @param {(version: string) => boolean} isCrashable
+ */
+export function newerNode(isCrashable) {
+  const problem = `Node 26 or newer is needed, and this is Node ${process.versions.node}`;
+  const pin = nodePins[platform];
+  if (pin !== undefined && isCrashable(pin.version))
+    throw new Error(`${problem}; no safe one can be fetched for ${platform}, so ${installNode}`);
+  return pinnedNode(problem);
+}
 
 /**
  * Fetches a replacement for a Node that clients can crash. Returns its path, or null if no safe Node can be fetched.
@@ -47,22 +60,19 @@ export function saferNode(isCrashable) {
 
 /**
  * Returns the path of the program. Throws an error with the remedy.
+ * @param {string} problem
  * @param {string[]} npmFlags
  */
-export function pinnedNode(
-  problem = `Node 24.12 or newer is needed, and this is Node ${process.versions.node}`,
-  npmFlags = [],
-) {
-  const remedy = 'install a newer Node from https://nodejs.org/en/download';
-  if (isOff) throw new Error(`${problem}; ${remedy}, or unset EASEGRESS_NO_DOWNLOAD to have one fetched`);
+export function pinnedNode(problem, npmFlags = []) {
+  if (isOff) throw new Error(`${problem}; ${installNode}, or unset EASEGRESS_NO_DOWNLOAD to have one fetched`);
   const pin = nodePins[platform];
-  if (pin === undefined) throw new Error(`${problem}; none can be fetched for ${platform}, so ${remedy}`);
+  if (pin === undefined) throw new Error(`${problem}; none can be fetched for ${platform}, so ${installNode}`);
   const { package: name, version: nodeVersion, sha512: digest } = pin;
   const node = path.join(cache, `node-${nodeVersion}-${platform}`, 'node');
   if (fs.existsSync(node)) return node;
   console.error(`easegress: ${problem}. Fetching Node ${nodeVersion} once, into ${path.dirname(node)}.`);
   console.error('easegress: your own `node` stays as it is. EASEGRESS_NO_DOWNLOAD=1 turns this off.');
-  inWorkFolder(`cannot fetch Node ${nodeVersion}`, remedy, (work) => {
+  inWorkFolder(`cannot fetch Node ${nodeVersion}`, installNode, (work) => {
     npm(work, 'pack', `${name}@${nodeVersion}`, '--pack-destination', work, ...npmFlags);
     const archive = path.join(work, `${name}-${nodeVersion}.tgz`);
     const found = createHash('sha512').update(fs.readFileSync(archive)).digest('base64');

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // The installed command. It is JavaScript, because it must start on the user's Node, however old, and without a build.
 //
-//   Node is too old?  ─▶ fetch the pinned one (downloads.js), and run this file with it as a child
+//   Node is too old?  ─▶ fetch the pinned one (downloads.js) if that is safe, and run this file with it as a child
 //   Node is unsafe?   ─▶ the same, but the user's Node stays if no safe one can be fetched
 //   no bundle?        ─▶ build it; npm makes none when it installs from git with scripts turned off
 //   then              ─▶ import the bundle
@@ -36,11 +36,11 @@ if (otherNode !== null) {
 }
 
 /**
- * Any client can crash the TLS servers of these versions. Node 25 ended before the fix.
+ * Any client can crash the TLS servers of these releases of Node 26.
  * @param {string} version
  */
 function isCrashable(version) {
-  return isBefore(version, version.startsWith('24.') ? '24.22.3' : '26.13.1');
+  return isBefore(version, '26.13.1');
 }
 
 /**
@@ -56,7 +56,7 @@ function isBefore(version, other) {
 /** Returns the path of the Node that takes the place of the running one, or null. */
 async function replacement() {
   const own = process.versions.node;
-  if (isBefore(own, '24.12.0')) return download((downloads) => downloads.pinnedNode());
+  if (isBefore(own, '26.0.0')) return download((downloads) => downloads.newerNode(isCrashable));
   return isCrashable(own) ? (await import('./downloads.js')).saferNode(isCrashable) : null;
 }
 

@@ -47,17 +47,23 @@ function imitateMac(own: string, pinned: string, env = {}) {
 }
 
 it.each([
-  ['24.22.2', '26.15.0', {}, 'fetched'],
+  ['24.22.3', '26.15.0', {}, 'fetched'],
   ['25.9.0', '26.15.0', {}, 'fetched'],
   ['26.13.0', '26.15.0', {}, 'fetched'],
-  ['22.0.0', '26.10.0', {}, 'fetched'],
-  ['24.22.3', '26.15.0', {}, 'own'],
   ['26.13.1', '26.15.0', {}, 'own'],
   ['26.9.0', '26.10.0', {}, 'own'],
   ['26.9.0', '26.15.0', { EASEGRESS_NO_DOWNLOAD: '1' }, 'own'],
 ])('with Node %s, the pin %s and %j, runs the %s Node', (...[own, pinned, env, expected]) => {
   const { stdout, stderr } = imitateMac(own, pinned, env)(process.execPath, 'hack/launcher/easegress.js');
   expect([stdout.trim(), stderr === '']).toEqual([expected, expected === 'own']);
+});
+
+it('does not replace an old Node with one that clients can crash', () => {
+  expect(imitateMac('24.22.3', '26.10.0')(process.execPath, 'hack/launcher/easegress.js')).toMatchObject({
+    status: 1,
+    stdout: '',
+    stderr: expect.stringContaining('Node 26 or newer is needed, and this is Node 24.22.3; no safe one can be fetched'),
+  });
 });
 
 // Only root has the capability without `setcap`, and can drop it for a child.

@@ -1,5 +1,5 @@
-// The entry point of `easegress/testing`. It runs on the user's Node, which can be as old as 20. Importing it installs
-// the `Request` and `Response` of functions, as a worker does before it loads a module.
+// The entry point of `easegress/testing`. Importing it installs the `Request` and `Response` of functions, as a worker
+// does before it loads a module.
 
 import { installBodyLengths } from '#proxy/features/functions/worker/body-lengths.ts';
 import { installWebClasses } from '#proxy/features/functions/worker/web-classes.ts';

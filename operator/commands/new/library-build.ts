@@ -16,9 +16,8 @@ export async function buildLibrary(): Promise<Readonly<Record<string, string>>> 
     entryPoints: ['testing/testing.ts'],
     bundle: true,
     platform: 'node',
-    // An ES module would not load on a Node that lacks one of its imports, as Node 20 lacks zstd.
-    format: 'cjs',
-    target: 'node20',
+    format: 'esm',
+    target: 'node26',
     write: false,
   });
   return {
@@ -26,7 +25,7 @@ export async function buildLibrary(): Promise<Readonly<Record<string, string>>> 
     'filter.d.ts': read('filters/custom/public-types.ts'),
     'function.js': 'export {};\n',
     'function.d.ts': read('testing/function-types.ts'),
-    'testing.cjs': outputFiles.map(({ text }) => text).join(''),
-    'testing.d.cts': read('testing/testing-types.ts'),
+    'testing.js': outputFiles.map(({ text }) => text).join(''),
+    'testing.d.ts': read('testing/testing-types.ts'),
   };
 }

@@ -24,7 +24,7 @@ export async function typeScriptFiles(name: string): Promise<Readonly<Record<str
     typeof bundledLibrary === 'string'
       ? (JSON.parse(bundledLibrary) as Readonly<Record<string, string>>)
       : await (await import('./library-build.ts')).buildLibrary();
-  const exports = { './filter': './filter.js', './function': './function.js', './testing': './testing.cjs' };
+  const exports = { './filter': './filter.js', './function': './function.js', './testing': './testing.js' };
   const own = { name: 'easegress', version: '0.0.0', private: true, license: 'Apache-2.0', type: 'module', exports };
   const library = Object.entries({ ...built, 'package.json': jsonText(own) });
   return {
@@ -32,9 +32,9 @@ export async function typeScriptFiles(name: string): Promise<Readonly<Record<str
       name,
       private: true,
       type: 'module',
-      // tsx compiles with esbuild, as the gateway does, and also on a Node that cannot run TypeScript.
+      // tsx compiles with esbuild, as the gateway does, so tests may use syntax that Node cannot strip, such as enums.
       scripts: { start: 'easegress run .', test: 'tsx --test *.test.ts' },
-      devDependencies: { '@types/node': '^24.0.0', easegress: `file:./${libraryFolder}`, tsx: '^4.20.0' },
+      devDependencies: { '@types/node': '^26.0.0', easegress: `file:./${libraryFolder}`, tsx: '^4.23.0' },
       // esbuild needs no install script, but npm warns unless the project allows or denies it.
       allowScripts: { esbuild: false },
     }),

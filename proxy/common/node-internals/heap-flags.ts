@@ -9,7 +9,6 @@ import { setFlagsFromString } from 'node:v8';
 import { optional } from './optional.ts';
 
 const setOptionalFlag = optional(setFlagsFromString);
-const isNode26OrNewer = Number.parseInt(process.versions.node, 10) >= 26;
 
 /**
  * Keeps the garbage collectors of all threads off V8's helper threads. Where a proxy has no idle cores, four helpers take
@@ -21,9 +20,7 @@ const isNode26OrNewer = Number.parseInt(process.versions.node, 10) >= 26;
  */
 export function collectWithoutHelpers(isOn: boolean): void {
   // The efficiency mode would also delay the top-tier compiler, and would still use helpers in the final pause.
-  setOptionalFlag(
-    isNode26OrNewer ? '--efficiency-mode-delay-turbofan-multiply=0' : '--no-efficiency-mode-for-tiering-heuristics',
-  );
+  setOptionalFlag('--efficiency-mode-delay-turbofan-multiply=0');
   setOptionalFlag('--no-parallel-pause-for-gc-in-background');
   setOptionalFlag(isOn ? '--efficiency-mode' : '--no-efficiency-mode');
   setOptionalFlag(isOn ? '--no-concurrent-sweeping' : '--concurrent-sweeping');
@@ -113,8 +110,6 @@ const calmMs = 2000;
  * thread's collection stops the data threads too.
  */
 export function collectWhenCalm(): void {
-  // Older versions of Node warn about these flags.
-  if (!isNode26OrNewer) return;
   setOptionalFlag(`--gc-memory-reducer-start-delay-ms=${calmMs}`);
   setOptionalFlag(`--memory-reducer-delay-ms=${calmMs}`);
 }

@@ -65,9 +65,6 @@ export async function startRunner(settings: RunnerSettings, options: RunnerOptio
   const listener = await listen(settings, functions);
   run.defer(() => listener.close());
   await run.use(options.source(listener.port)).start(functions);
-  if (!process.allowedNodeEnvironmentFlags.has('--allow-net')) {
-    log.warn({ node: process.versions.node }, 'this Node.js cannot deny workers the network; use Node.js 26');
-  }
   log.info({ runner: settings.name, port: listener.port, admin: admin.port, build }, 'runner has started');
   const parts = run.move();
   return {

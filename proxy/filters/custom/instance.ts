@@ -1,5 +1,5 @@
 // Wraps a user's filter for the pipeline. The wrapper applies the timeout, checks the results, and fails a request whose
-// body the filter could not read. `easegress/testing` runs this class too, so this file must work on Node 20.
+// body the filter could not read. `easegress/testing` runs this class too.
 
 import { isAsyncFunction } from 'node:util/types';
 import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';

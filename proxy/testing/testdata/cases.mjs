@@ -1,5 +1,5 @@
-// Tests of `easegress/testing`, written as a user would. They run inside a new project: on our Node in
-// new-project.slow.test.ts, and on Node 20 in hack/check/package-test.ts.
+// Tests of `easegress/testing`, written as a user would. They run inside a new project, in new-project.slow.test.ts
+// and in hack/check/package-test.ts.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

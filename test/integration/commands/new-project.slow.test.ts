@@ -45,7 +45,7 @@ it.each(['function', 'filter'])('creates a %s that has types, passes its tests a
   const { stdout, stderr } = await run(process.execPath, [cli, 'validate', '.'], { cwd });
   expect(stdout + stderr).not.toMatch(/\.json|node_modules/);
   // Users commit this file, so it must stay small, and free of code under other licenses.
-  expect(readFileSync(path.join(cwd, '.easegress/testing.cjs'), 'utf8').match(/.*node_modules.*/)?.[0]).toBeUndefined();
+  expect(readFileSync(path.join(cwd, '.easegress/testing.js'), 'utf8').match(/.*node_modules.*/)?.[0]).toBeUndefined();
 });
 
 it.each([

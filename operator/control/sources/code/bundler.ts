@@ -121,7 +121,7 @@ class Build {
       ...options,
       keepNames: true,
       format: 'esm',
-      target: 'node24',
+      target: 'node26',
       sourcemap: 'inline',
       sourcesContent: false,
       metafile: true,
