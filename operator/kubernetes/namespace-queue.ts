@@ -1,8 +1,6 @@
 // A queue of work with a limited number of places. Namespaces take turns, and none gets all places, so that one tenant's
 // slow work cannot delay that of the others.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-
 export interface Places {
   readonly total: number;
   readonly perNamespace: number;
@@ -25,14 +23,14 @@ export class NamespaceQueue<T extends { readonly namespace: string }> {
   }
 
   add(item: T): void {
-    getOrInsert(this.waiting, item.namespace, () => new Set()).add(item);
+    this.waiting.getOrInsertComputed(item.namespace, () => new Set()).add(item);
     this.next();
   }
 
   /** Moves a waiting item ahead of the others of its namespace. */
   hurry(item: T): void {
     if (this.waiting.get(item.namespace)?.has(item) === true)
-      getOrInsert(this.urgent, item.namespace, () => new Set()).add(item);
+      this.urgent.getOrInsertComputed(item.namespace, () => new Set()).add(item);
   }
 
   /** Work that has begun continues. */

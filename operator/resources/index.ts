@@ -1,6 +1,5 @@
 // The kinds of the core, and the table that joins them with those of the extensions.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { type Mapping, mappingsIn, pick } from '#proxy/common/primitives/mapping.ts';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { isOtherGroup } from './api-groups.ts';
@@ -94,7 +93,9 @@ export function kindTable(
 /** The kind of an object with this `kind` and `apiVersion`. Undefined for an object of another program. */
 export function findKind(kinds: Kinds, kind: string, apiVersion: unknown): ResourceKind | undefined {
   const [group] = String(apiVersion).split('/');
-  const candidates = getOrInsert(byApiKind, kinds, () => Map.groupBy(kinds.all, ({ apiKind }) => apiKind)).get(kind);
+  const candidates = byApiKind
+    .getOrInsertComputed(kinds, () => Map.groupBy(kinds.all, ({ apiKind }) => apiKind))
+    .get(kind);
   const known = candidates?.find((each) => each.group === group) ?? kinds.get(kind);
   return known === undefined || known.group === group || !isOtherGroup(apiVersion, kinds) ? known : undefined;
 }

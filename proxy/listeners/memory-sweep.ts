@@ -1,6 +1,5 @@
 // The periodic check of a listener's connections: their deadlines, their memory, and what to close when it runs short.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { contain, containBug } from '#proxy/common/process/contain.ts';
 import { endGreediest } from '#proxy/protocols/exchange/client-memory.ts';
 import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -59,7 +58,9 @@ export class MemorySweep {
   private isTooOld(connection: ServedConnection, now: number, lifetime: number): boolean {
     const share = (now - connection.madeAt) / lifetime;
     if (share <= minLifetimeShare) return false;
-    return share > getOrInsert(this.lifetimeShares, connection, () => 1 - Math.random() * (1 - minLifetimeShare));
+    return (
+      share > this.lifetimeShares.getOrInsertComputed(connection, () => 1 - Math.random() * (1 - minLifetimeShare))
+    );
   }
 
   /** To free memory, slow request heads are closed before any request is refused, starting with the oldest connections. */

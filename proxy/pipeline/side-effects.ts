@@ -3,7 +3,6 @@
 // the request a second time. Requests on other routes have no such records.
 
 import { createHash } from 'node:crypto';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
@@ -47,7 +46,7 @@ export class SideEffects implements SideEffectRecords {
   of(key: string): RecordedEffect {
     const use = this.uses?.get(key) ?? 0;
     (this.uses ??= new Map()).set(key, use + 1);
-    return getOrInsert((this.records ??= new Map<string, RecordedEffect>()), `${use} ${key}`, () => ({
+    return (this.records ??= new Map<string, RecordedEffect>()).getOrInsertComputed(`${use} ${key}`, () => ({
       isDone: false,
       call: null,
     }));

@@ -4,7 +4,6 @@
 import { classNameOf, hasClass, defaultClassName, exposureCaveat } from '#operator/resources/class-name.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 
 /** Text to follow the object's name; null if the object is ours, or belongs to no gateway and has a finding. */
 export type WhyNotOurs = (object: RawObject) => string | null;
@@ -15,7 +14,7 @@ export function whyNotOurs(objects: readonly RawObject[], options: ReadOptions):
   return (object) => {
     const kind = kinds.get(object.kind);
     const hook = kind?.explain?.whyNotOurs;
-    if (hook !== undefined) return getOrInsert(byHook, hook, () => hook(objects, options))(object);
+    if (hook !== undefined) return byHook.getOrInsertComputed(hook, () => hook(objects, options))(object);
     const className = hasClass(kind) ? classNameOf(object.spec) : served;
     if (className === served) return null;
     return `\`className\` is ${quotedClass(className)}; set \`className: ${served}\` to have it served here${exposureCaveat(className)}`;

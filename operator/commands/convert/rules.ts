@@ -14,7 +14,6 @@ import type { Route } from '#operator/dialects/ingress/nginx/annotations/route.t
 import type { IngressBackend, IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { listOf, type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { ServicePolicies } from './backend-policies.ts';
@@ -157,7 +156,7 @@ export class RuleWriter {
     const { scheme, protocol } = port === undefined ? { scheme: 'http' } : spokenOf(port);
     const number = typeof backend.port === 'number' ? backend.port : port?.port;
     const { serverMaxBodySize } = spec.settings;
-    const { policies, pipelines } = getOrInsert(this.backends, `${name}:${number ?? backend.port}`, () => ({
+    const { policies, pipelines } = this.backends.getOrInsertComputed(`${name}:${number ?? backend.port}`, () => ({
       service: name,
       policies: new ServicePolicies(this.ingress, { name, port: backend.port }, this.survey),
       pipelines: new Set<string>(),

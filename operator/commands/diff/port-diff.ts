@@ -4,7 +4,6 @@ import { isSidecar } from '#proxy/common/contract/sidecar.ts';
 import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
 import type { IpFilterContent, ListenerContent } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
@@ -75,7 +74,7 @@ export class PortDiff {
   changesOf(probe: Probe, example = probe): Change[] {
     const [old, now] = [this.before.outcomeOf(probe), this.after.outcomeOf(probe)];
     const key = `${old.id}\n${now.id}\n${old.path === now.path}`;
-    const all = getOrInsert(this.differences, key, () => [
+    const all = this.differences.getOrInsertComputed(key, () => [
       ...this.routeDifferences(probe, old, now),
       ...this.moveDifferences(probe, old, now),
       ...this.serverDifferences(old, now),
@@ -106,7 +105,7 @@ export class PortDiff {
 
   private hostChanges(host: string): readonly Change[] {
     const { before, after } = this;
-    return getOrInsert(this.ofHosts, host, () => {
+    return this.ofHosts.getOrInsertComputed(host, () => {
       const probe = { method: 'GET', host, target: '/', headers: [] };
       const ofPort = this.record('', probe, () => [before.differencesTo(after)]);
       const isSecure = (port: Port): boolean =>

@@ -2,7 +2,6 @@
 // the input lacks causes no warning.
 
 import { isCovered } from '#proxy/common/contract/logins/public-paths.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { CallbackRouter } from './callback-router.ts';
@@ -19,7 +18,7 @@ export function checkLoginHosts(units: Units, routes: readonly Route[], filters:
     pipelines.flatMap((name) => filters.get(name) ?? []).filter(({ callback }) => callback !== undefined);
   const routesOfLogins = new Map<RouteFilter, Route[]>();
   for (const route of routes)
-    for (const login of loginsIn(route.pipelines)) getOrInsert(routesOfLogins, login, () => []).push(route);
+    for (const login of loginsIn(route.pipelines)) routesOfLogins.getOrInsertComputed(login, () => []).push(route);
   if (routesOfLogins.size === 0) return;
   const [router, knownHosts] = [new CallbackRouter(units), new Set(routes.flatMap(({ hosts }) => hosts))];
   for (const [login, own] of routesOfLogins) {

@@ -4,7 +4,6 @@
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import { keyOf, noMetadata, type RawObject } from '#operator/resources/object.ts';
 import { referencesOf } from '#operator/resources/references.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { isMapping, type Mapping, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 
@@ -22,7 +21,7 @@ export function placeholdersFor(objects: readonly RawObject[], options: ReadOpti
   const wanted = new Map<string, Set<unknown>>();
   const present = new Set(objects.map(keyOf));
   const want = (key: string, part: unknown): void => {
-    if (!present.has(key) && part !== undefined) getOrInsert(wanted, key, () => new Set()).add(part);
+    if (!present.has(key) && part !== undefined) wanted.getOrInsertComputed(key, () => new Set()).add(part);
   };
   const visit = (value: unknown, field: string, home: string): void => {
     if (Array.isArray(value)) for (const item of value) visit(item, field, home);

@@ -1,6 +1,5 @@
 // Notes about what `validate` could not check. They are printed with the result, so that users do not rely too much on "0 errors".
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { PolicyIndex } from '#operator/control/sources/rego/policy-index.ts';
@@ -32,7 +31,7 @@ function leftToProxies({ checked }: Input, { units }: CheckResult): string[] {
     for (const { kind, spec } of unit.content.filters) {
       const schema = filterSchemas.get(kind);
       const check = (schema?.expandsTo ?? schema)?.checkedOnLoad?.(spec) ?? '';
-      if (check !== '') getOrInsert(objectsByCheck, check, () => new Set()).add(titleOf(origin));
+      if (check !== '') objectsByCheck.getOrInsertComputed(check, () => new Set()).add(titleOf(origin));
     }
   }
   return Array.from(

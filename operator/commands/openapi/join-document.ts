@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 import { bundle } from '@apidevtools/json-schema-ref-parser';
 import { parseDocument, valueAt } from '#operator/features/openapi/compile/document.ts';
 import { maxDocumentBytes } from '#operator/resources/named-file.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
 import { isMapping, type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -105,7 +104,7 @@ function withStableReferences(root: Mapping): Mapping {
       ? valueAt(root, reference.slice(1))
       : undefined;
     if (!isMapping(target)) return value;
-    const { list, name } = getOrInsert(targets, reference, () => ({
+    const { list, name } = targets.getOrInsertComputed(reference, () => ({
       list: typeof memberOf(target, 'in') === 'string' ? 'parameters' : 'definitions',
       name: `joined.${targets.size}`,
       target,

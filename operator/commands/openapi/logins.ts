@@ -3,7 +3,6 @@
 // Documents also describe a framework's session cookie as an API key, but only the server can verify such a cookie.
 
 import type { OperationRules } from '#proxy/common/contract/api-rules.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 
@@ -47,7 +46,7 @@ export function loginsOf(
   const logins = new Map<string, Login>();
   const byLogin = Map.groupBy(operations, (operation) => {
     const login = loginOf(operation, root, options);
-    return getOrInsert(logins, JSON.stringify([login.schemes, login.verified, login.sessions]), () => login);
+    return logins.getOrInsertComputed(JSON.stringify([login.schemes, login.verified, login.sessions]), () => login);
   });
   const keySets = [...logins.values()].map(({ verified }) => verified).filter(({ length }) => length > 0);
   if (new Set(keySets.map((names) => JSON.stringify(names))).size <= 1) return byLogin;

@@ -5,7 +5,6 @@
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { stepChannel, type StepMessage, type StepNotice } from '#proxy/common/contract/reports/steps.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { escapeControls } from '#proxy/common/primitives/text/control-characters.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { isCredentialParameter } from '#proxy/common/primitives/text/credential-parameters.ts';
@@ -38,7 +37,7 @@ export function watchSteps(hide: (text: string) => string, show: (lines: string[
 
 export function stepLines(notice: StepNotice, hide: (text: string) => string): string[] {
   const { workflow, client, pipeline, step, request, sourcedHeaders, response, result, error, durationMs } = notice;
-  const credentials = getOrInsert(credentialsByWorkflow, workflow, () => new Set<string>());
+  const credentials = credentialsByWorkflow.getOrInsertComputed(workflow, () => new Set<string>());
   const found = (value: string): string => {
     // A credential may be a word of the value, as after `Bearer` or in a cookie.
     const words = value.split(/[\s;,="[\]]+/).filter(({ length }) => length >= 8);

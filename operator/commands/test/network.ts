@@ -5,7 +5,6 @@ import type { LookupOptions } from 'node:dns';
 import { syncBuiltinESMExports } from 'node:module';
 import { isIP, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { asError } from '#proxy/common/primitives/errors.ts';
 import { isMapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
@@ -25,7 +24,7 @@ export class Network {
   /** Makes up an address for a host, or for `host:port`. */
   addressOf(name: string): string {
     if (isIP(name) !== 0) return name;
-    return getOrInsert(this.addresses, name.toLowerCase(), () => {
+    return this.addresses.getOrInsertComputed(name.toLowerCase(), () => {
       const { size } = this.addresses;
       const address = `127.${100 + (size >> 16)}.${(size >> 8) & 255}.${size & 255}`;
       this.names.set(address, name.toLowerCase());

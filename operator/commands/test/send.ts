@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { isIP } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { contentDecoders } from '#proxy/common/primitives/content-codings.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
@@ -35,7 +34,7 @@ export async function send(
   { port, token, session, jars, signal, connected }: Sending,
 ): Promise<Reply> {
   const { method, url, proxy } = request;
-  const jar = (name = '') => getOrInsert(jars, `${name} ${url.hostname}`, () => new Map<string, string>());
+  const jar = (name = '') => jars.getOrInsertComputed(`${name} ${url.hostname}`, () => new Map<string, string>());
   const cookies = [...session, ...jar(request.jars.from).values()].join('; ');
   const texts = [(proxy === undefined ? '' : url.origin) + request.target, ...request.headers.flat()];
   if (cookies !== '') texts.push('Cookie', cookies);

@@ -7,7 +7,6 @@ import { createServer as createHttp, type IncomingMessage, type ServerResponse }
 import { createSecureServer, createServer as createHttp2 } from 'node:http2';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { readAtMost } from '#proxy/common/process/outbound.ts';
 import { sleep } from '#proxy/common/process/timers.ts';
@@ -46,7 +45,7 @@ export class StandIns implements Disposable {
   private readonly identity = selfMadeCertificate(Date.now());
 
   add(server: string, alias = server): void {
-    const names = getOrInsert(this.known, server, () => new Set());
+    const names = this.known.getOrInsertComputed(server, () => new Set());
     for (const name of [server, alias].flatMap(namesOf)) {
       names.add(name);
       this.allNames.add(name);
@@ -77,7 +76,7 @@ export class StandIns implements Disposable {
   /** 0 if the server is down. */
   async portOf(server: string): Promise<number> {
     this.add(server);
-    return this.isDown(server) ? 0 : await getOrInsert(this.ports, server, () => this.open(server));
+    return this.isDown(server) ? 0 : await this.ports.getOrInsertComputed(server, () => this.open(server));
   }
 
   /** Opens a free port, which closes with the stand-ins. */

@@ -2,7 +2,6 @@
 // judge one flow (misplaced-filters.ts) and the pipelines of one route (routes/order-warnings.ts).
 
 import type { Placement } from '#proxy/common/contract/placement.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { type Filters, type KnownFilter, successPath } from './flow-walk.ts';
 import type { FlowContent } from './flow.ts';
 
@@ -29,7 +28,7 @@ const placements = new WeakMap<object, Placement>();
 export function placementOf(filter: KnownFilter | undefined): Placement {
   return filter === undefined
     ? {}
-    : getOrInsert(placements, filter.spec, () => filter.schema.placement?.(filter.spec) ?? {});
+    : placements.getOrInsertComputed(filter.spec, () => filter.schema.placement?.(filter.spec) ?? {});
 }
 
 /** Lists the filters that an accepted request passes. For a route's warnings, `object` is the title of the flow's owner. */

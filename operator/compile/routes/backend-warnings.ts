@@ -5,7 +5,6 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { RequestSelector } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
@@ -233,7 +232,7 @@ const usesBySpec = new WeakMap<HttpServerSpec, ReadonlyMap<string, Use>>();
 
 /** Keyed by pipeline name. */
 function usesOf(spec: HttpServerSpec): ReadonlyMap<string, Use> {
-  return getOrInsert(usesBySpec, spec, () => {
+  return usesBySpec.getOrInsertComputed(spec, () => {
     const uses = new Map<string, Use>();
     for (const rule of spec.rules) {
       for (const path of rule.paths) {

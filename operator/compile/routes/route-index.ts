@@ -5,7 +5,6 @@
 
 import type { HostMatch } from '#proxy/common/contract/units/units.ts';
 import type { PathSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { hostsOf } from './host-matches.ts';
 import { type PathText, textsOf } from './path-texts.ts';
 
@@ -62,7 +61,7 @@ export class RouteIndex {
     for (const rule of rules) {
       const hosts = matchesOf(rule);
       const create = (): HostGroup => this.listed(new HostGroup(groups.size, isRadix), hosts);
-      getOrInsert(groups, JSON.stringify(hosts), create).rules.push(rule);
+      groups.getOrInsertComputed(JSON.stringify(hosts), create).rules.push(rule);
     }
   }
 
@@ -79,7 +78,7 @@ export class RouteIndex {
 
   private listed(group: HostGroup, hosts: readonly HostMatch[]): HostGroup {
     for (const host of hosts) {
-      if (host.kind === 'exact') getOrInsert(this.byExactHost, host.value, () => []).push(group);
+      if (host.kind === 'exact') this.byExactHost.getOrInsertComputed(host.value, () => []).push(group);
       else this.byOtherHost.push([host, group]);
     }
     return group;

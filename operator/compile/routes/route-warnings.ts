@@ -1,6 +1,5 @@
 // Warns about paths of an HTTPServer that earlier paths hide. What is cached only depends on the server's own spec.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Finding } from '#operator/resources/validation/finding.ts';
 import type { HttpServerSpec, PathSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
@@ -36,7 +35,7 @@ const checkedRules = new WeakMap<RuleSpec, Checked>();
 export function routeWarnings(spec: HttpServerSpec): readonly Finding[] {
   const { rules, routerKind } = spec;
   if (rules.length < 2 && (rules[0]?.paths.length ?? 0) < 2) return [];
-  return getOrInsert(findingsBySpec, spec, () => {
+  return findingsBySpec.getOrInsertComputed(spec, () => {
     const isRadix = routerKind === 'RadixTree';
     const index = new RouteIndex(rules, isRadix);
     return rules.flatMap((rule) => ofRule(rule, index.groupsOf(rule), isRadix)).slice(0, maxFindings);

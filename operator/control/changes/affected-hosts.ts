@@ -9,7 +9,7 @@ import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { listenerPipelinesOf, pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
 import type { AnyUnit, HostMatch, PathContent, Unit } from '#proxy/common/contract/units/units.ts';
-import { addAll, getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
+import { addAll, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { CompileDelta, CompiledUnit } from '#operator/compile/result.ts';
 import { kindOfUnit, portOfListener } from '#proxy/common/contract/units/names.ts';
@@ -136,7 +136,7 @@ function routeReader(
 ): (owner: Unit<'owner'>, rule: Unit<'rule'>) => Route[] {
   const known = new Map<string, string[]>();
   const withReferences = (name: string): string[] =>
-    getOrInsert(known, name, () => {
+    known.getOrInsertComputed(name, () => {
       const unit = lookup(name)?.unit;
       return [name, ...(unit === undefined ? [] : unitReferences(unit).flatMap(withReferences))];
     });

@@ -4,7 +4,6 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { WatchedHost } from '#proxy/common/contract/reports/host-traffic.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
@@ -52,10 +51,15 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
   const byKey = new Map(edited.map((object) => [keyOf(object), object]));
   const sources = new Map<string, Versions[]>();
   const editsOf = (name: string): Versions[] =>
-    getOrInsert(sources, name, () => originsOf(name, units).flatMap((origin) => byKey.get(keyOf(origin)) ?? []));
+    sources.getOrInsertComputed(name, () => originsOf(name, units).flatMap((origin) => byKey.get(keyOf(origin)) ?? []));
   const effects = new Map<string, Effect>();
   const effectOf = ({ namespace }: Versions): Effect =>
-    getOrInsert(effects, namespace, () => ({ edited: new Set(), hosts: [], omittedHosts: 0, isProtective: false }));
+    effects.getOrInsertComputed(namespace, () => ({
+      edited: new Set(),
+      hosts: [],
+      omittedHosts: 0,
+      isProtective: false,
+    }));
   const direct = new Set<Versions>();
   for (const name of units.changed) {
     // One edit can change thousands of units, and endpoints wait while this function runs.

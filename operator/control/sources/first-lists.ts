@@ -4,7 +4,6 @@
 //
 // A watched namespace is served whole or not at all: its routes must not appear before the filters that protect them.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Trouble } from '#operator/kubernetes/watch/trouble.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -45,7 +44,7 @@ export class FirstLists<T extends Listing> {
 
   add(one: T): void {
     this.unlisted.add(one);
-    if (this.mayLeaveOut(one.namespace)) getOrInsert(this.withheld, one.namespace, () => new Map());
+    if (this.mayLeaveOut(one.namespace)) this.withheld.getOrInsertComputed(one.namespace, () => new Map());
   }
 
   mayLeaveOut(namespace: string): boolean {

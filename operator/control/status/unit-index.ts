@@ -6,7 +6,7 @@
 // Units are compared by their inputs, the hash of their source specs. Two operator versions agree on the inputs even if
 // they compile different bytes. For a listener configured by another object, any inputs will do.
 
-import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
+import { ManyMap } from '#proxy/common/primitives/collections.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { type CompileDelta, type CompiledUnit, listenerOf } from '#operator/compile/result.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -67,7 +67,7 @@ export class UnitIndex {
   }
 
   private link(object: string, unit: string, dirty: Set<string>, inputs: string | null): void {
-    getOrInsert(this.byObject, object, () => new Map()).set(unit, inputs);
+    this.byObject.getOrInsertComputed(object, () => new Map()).set(unit, inputs);
     if (inputs === null) this.attached.add(unit, object);
     dirty.add(object);
   }

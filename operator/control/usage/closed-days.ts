@@ -3,7 +3,6 @@
 // clock is set again, the budget continues from the kept totals whose day fits the new time best.
 
 import type { BudgetUse } from '#proxy/common/contract/reports/budgets.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 
 interface Totals {
   readonly use: BudgetUse;
@@ -36,7 +35,7 @@ export class ClosedDays {
   /** Keeps a budget's totals if the wall-clock `time` is on another day. Call it before `amount` is added to them. */
   record(id: string, { use, previous }: Totals, time: number, amount: number): void {
     if (dayOf(use[0]) !== dayOf(time)) {
-      const days = getOrInsert(this.byBudget, id, () => []);
+      const days = this.byBudget.getOrInsertComputed(id, () => []);
       if (days.length < maxDays) days.push({ use, previous, closedAt: this.now(), usedSince: 0 });
     }
     for (const day of this.byBudget.get(id) ?? []) day.usedSince += amount;

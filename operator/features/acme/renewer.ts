@@ -3,7 +3,6 @@
 
 import { randomUUID } from 'node:crypto';
 import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
@@ -169,7 +168,7 @@ export class Renewer implements AsyncDisposable {
       return job.save({ failure: withEarlyAttempt(record.failure, Date.now()) });
     }
     if (nextAttempt > Date.now() && record.issued !== undefined) return issuer.updateRenewalInfo(job, record.issued);
-    const counts = getOrInsert(this.outcomes, wanted.manager, () => ({ issued: 0, failed: 0 }));
+    const counts = this.outcomes.getOrInsertComputed(wanted.manager, () => ({ issued: 0, failed: 0 }));
     const fields = { object: wanted.manager, name: wanted.name };
     try {
       await issuer.order(job);

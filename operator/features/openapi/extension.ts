@@ -5,7 +5,6 @@ import { digest } from '#operator/compile/engine/emit.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { type CompiledText, textCompilers } from '#operator/compile/hooks.ts';
 import type { Extension } from '#operator/extension.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -23,17 +22,22 @@ function compile(base64: string, spec: Mapping): CompiledText {
   const { basePath, multiSegmentParameters, skipFormats, skipUnsupportedPatterns } =
     openApiValidatorSchema.spec.parse(spec);
   const options = { basePath, multiSegmentParameters, skipFormats, skipUnsupportedPatterns };
-  return getOrInsert<string, CompiledText>(compiled, digest([shortDigest(base64), JSON.stringify(options)]), () => {
-    const text = tryFileText(Buffer.from(base64, 'base64'), 'the document');
-    const api = typeof text === 'string' ? readApi(text, options) : { fault: text.message };
-    // An invalid document becomes an empty text. Proxies reject that text, and so keep the previous version of the
-    // pipeline.
-    if ('fault' in api) return { base64: '', findings: [['ValueInvalid', api.fault]] };
-    return {
-      base64: Buffer.from(JSON.stringify(api.rules)).toString('base64'),
-      findings: api.document.warnings().map((message) => ['OpenAPIUnchecked', message]),
-    };
-  });
+  const key = digest([shortDigest(base64), JSON.stringify(options)]);
+  const result = compiled.get(key) ?? compileDocument(base64, options);
+  compiled.set(key, result);
+  return result;
+}
+
+function compileDocument(base64: string, options: Parameters<typeof readApi>[1]): CompiledText {
+  const text = tryFileText(Buffer.from(base64, 'base64'), 'the document');
+  const api = typeof text === 'string' ? readApi(text, options) : { fault: text.message };
+  // An invalid document becomes an empty text. Proxies reject that text, and so keep the previous version of the
+  // pipeline.
+  if ('fault' in api) return { base64: '', findings: [['ValueInvalid', api.fault]] };
+  return {
+    base64: Buffer.from(JSON.stringify(api.rules)).toString('base64'),
+    findings: api.document.warnings().map((message) => ['OpenAPIUnchecked', message]),
+  };
 }
 
 export const openApi: Extension = {

@@ -3,7 +3,6 @@
 // proxy/common/contract/reports/login-refreshes.ts.
 
 import { fleetLeaseMs, type RefreshCall, type RefreshReply } from '#proxy/common/contract/reports/login-refreshes.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 
 /** A namespace gets `perNamespace`, or an equal share of `total` among the namespaces that have entries, if that is less. */
@@ -63,7 +62,7 @@ export class RefreshLeases implements Disposable {
   }
 
   private write({ namespace, digest }: RefreshCall, entry: Entry): void {
-    const own = getOrInsert(this.namespaces, namespace, () => ({ entries: new Map<string, Entry>(), bytes: 0 }));
+    const own = this.namespaces.getOrInsertComputed(namespace, () => ({ entries: new Map<string, Entry>(), bytes: 0 }));
     remove(own, digest);
     own.entries.set(digest, entry);
     own.bytes += entry.record.length + entryBytes;

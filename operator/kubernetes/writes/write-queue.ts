@@ -13,7 +13,6 @@ import { askedDelayMs, backOffMs } from '../back-off.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { placeOf, WritePauses } from './write-pauses.ts';
 
 export type Attempt =
@@ -173,7 +172,7 @@ export class WriteQueue implements Disposable {
     entry.cancel = null;
     entry.state = 'due';
     this.entries.set(key, entry);
-    const due = getOrInsert(this.due, placeOf(key)[1], () => ({
+    const due = this.due.getOrInsertComputed(placeOf(key)[1], () => ({
       urgent: new Set<string>(),
       lowPriority: new Set<string>(),
       givesWaySince: 0,

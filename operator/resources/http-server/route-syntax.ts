@@ -1,7 +1,6 @@
 // Warns about the hosts, paths, rewrites and headers of an HTTPServer that use a syntax which they do not have. The
 // schema cannot declare this, because the syntax depends on the server's `routerKind`.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import {
   firstOf,
   groupInPath,
@@ -33,9 +32,9 @@ export function literalFindings({ rules, routerKind }: HttpServerFields, errors:
   const invalid = new Set(errors.map(pathOf));
   return rules
     .flatMap((rule, index) =>
-      getOrInsert(isRadix ? checked.radix : checked.ordered, rule, () => ofRule(rule, isRadix)).map((one) =>
-        below(one, ['spec', 'rules', index]),
-      ),
+      (isRadix ? checked.radix : checked.ordered)
+        .getOrInsertComputed(rule, () => ofRule(rule, isRadix))
+        .map((one) => below(one, ['spec', 'rules', index])),
     )
     .filter((one) => !invalid.has(pathOf(one)));
 }

@@ -2,7 +2,6 @@
 // (dependency.ts), or a syntax that the field lacks (syntax.ts). inspect.ts calls it for each mapping.
 
 import type { z } from 'zod';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
@@ -24,7 +23,7 @@ const declaringFields = new WeakMap<Fields, readonly [string, z.ZodType][]>();
 
 /** Appends the warnings about one mapping to `found`. The mapping `written` is not validated yet; `at` is its path. */
 export function addFieldWarnings(fields: Fields, written: Mapping, at: FieldPath, found: Finding[]): void {
-  const declaring = getOrInsert(declaringFields, fields, () =>
+  const declaring = declaringFields.getOrInsertComputed(fields, () =>
     Object.entries(fields).filter(([, field]) => metaOf(field).dependency ?? syntaxOf(field)),
   );
   for (const [name, field] of declaring) {

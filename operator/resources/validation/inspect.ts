@@ -2,7 +2,6 @@
 // yet or do not work as written, and removes unknown and empty fields. read-fields.ts checks the types.
 
 import type { z } from 'zod';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { metaOf, shapeOf, type FieldMeta } from '#proxy/common/primitives/schema/shape.ts';
@@ -157,7 +156,7 @@ function inspectMembers(
 const weakDefaults = new WeakMap<ObjectShape, readonly [string, z.ZodType][]>();
 
 function fieldsWithWeakDefault(shape: ObjectShape): readonly [string, z.ZodType][] {
-  return getOrInsert(weakDefaults, shape, () =>
+  return weakDefaults.getOrInsertComputed(shape, () =>
     Object.entries(shape.fields).filter(([, field]) => metaOf(field).whenAbsent !== undefined),
   );
 }

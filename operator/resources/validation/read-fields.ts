@@ -2,7 +2,6 @@
 // value and the expected format.
 
 import { z } from 'zod';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { memberOf, ownValue } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
@@ -31,8 +30,7 @@ const inactiveBySchema = new WeakMap<z.ZodType, ReadonlyMap<string, boolean>>();
 
 export function readFields<S extends z.ZodType>(schema: S, value: unknown, options: ReadOptions): Read<z.infer<S>> {
   const { at, root = schema } = options;
-  const inactive = getOrInsert(
-    inactiveBySchema,
+  const inactive = inactiveBySchema.getOrInsertComputed(
     schema,
     () => new Map(inactiveFields(schema).map(({ path, protects }) => [path, protects])),
   );

@@ -3,7 +3,6 @@
 // match the schema for their direction. It does not depend on sockets.
 
 import { z } from 'zod';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { maxMessageBytes } from './messages.ts';
 
 const lengthBytes = 4;
@@ -105,7 +104,7 @@ const compiledSchemas = new WeakMap<z.ZodType, z.ZodType>();
 
 function compiled<T>(schema: z.ZodType<T>): z.ZodType<T> {
   // Compiling does not change the type.
-  return getOrInsert(compiledSchemas, schema, () => z.compile(schema)) as z.ZodType<T>;
+  return compiledSchemas.getOrInsertComputed(schema, () => z.compile(schema)) as z.ZodType<T>;
 }
 
 const empty = Buffer.alloc(0);

@@ -1,7 +1,6 @@
 // Parses mosquitto's `password_file` and `acl_file` (mosquitto.conf(5)). The operator reports their faults, and brokers apply them.
 // Both files may come from a Secret, so a fault names a line but never quotes it.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isTopicFilter } from '#proxy/common/primitives/mqtt-topics.ts';
 
 export interface LineFault {
@@ -89,7 +88,7 @@ export function readAclFile(text: string): AclFile {
       ? ruleOf(rest)
       : 'is not understood; write `user NAME`, `topic ACCESS TOPIC` or `pattern ACCESS TOPIC`';
     if (typeof rule === 'string') faults.push({ line, text: rule });
-    else (keyword === 'pattern' ? patterns : getOrInsert(users, user, () => [])).push(rule);
+    else (keyword === 'pattern' ? patterns : users.getOrInsertComputed(user, () => [])).push(rule);
   }
   return { users, patterns, faults };
 }

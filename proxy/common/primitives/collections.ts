@@ -12,19 +12,6 @@ export function fitted<T>(list: readonly T[]): readonly T[] {
   return list.length === 0 ? emptyList : list.slice();
 }
 
-/** Like `Map.prototype.getOrInsertComputed`, which Node 24 lacks. Values must not be undefined. */
-export function getOrInsert<K, V>(
-  map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
-  key: K,
-  compute: () => NoInfer<V>,
-): V {
-  const known = map.get(key);
-  if (known !== undefined) return known;
-  const value = compute();
-  map.set(key, value);
-  return value;
-}
-
 /** Deletes the entries that were inserted first, until at most `max` are left. */
 export function evictOldest<K>(entries: Map<K, unknown> | Set<K>, max: number): void {
   if (entries.size <= max) return;
@@ -49,7 +36,7 @@ export function inTurns<T>(items: Iterable<T>, groupOf: (item: T) => string): T[
 /** Computes the result once for each object, and keeps it for as long as the object lives. */
 export function memoized<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const results = new WeakMap<K, V>();
-  return (key) => getOrInsert(results, key, () => compute(key));
+  return (key) => results.getOrInsertComputed(key, () => compute(key));
 }
 
 /** Keeps a value for as long as something else refers to it. */

@@ -5,7 +5,6 @@
 import { constants, fstatSync, openSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { stopBlocking } from '../node-internals/blocking-output.ts';
-import { getOrInsert } from '../primitives/collections.ts';
 import { codeOf } from '../primitives/errors.ts';
 
 export const maxWaitingBytes = 4 * 1024 * 1024;
@@ -17,7 +16,7 @@ const outlets = new Map<number, LineOutlet>();
 let dropped = 0;
 
 export function lineOutlet(fd: 1 | 2): { write(line: string): void } {
-  return getOrInsert(outlets, fd, () => new LineOutlet(fd));
+  return outlets.getOrInsertComputed(fd, () => new LineOutlet(fd));
 }
 
 export function droppedLines(): number {

@@ -4,7 +4,6 @@
 import type { z } from 'zod';
 import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
 import * as usage from '#proxy/common/contract/reports/ai-usage.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 
 const { usageLimits: limits, usageCell } = usage;
 const other = { model: '(other)', provider: '(other)' };
@@ -21,13 +20,13 @@ export class UsageTable {
   add(additions: readonly usage.UsageRow[]): void {
     for (const { labels: given, cells } of additions) {
       const { controller = '', consumer = '', error = '' } = given;
-      const rows = getOrInsert(this.byController, controller, () => new Map());
+      const rows = this.byController.getOrInsertComputed(controller, () => new Map());
       const fits = (labels: object, times: number): boolean =>
         (this.size < times * limits.rows && rows.size < times * limits.rowsOfController) ||
         rows.has(JSON.stringify(labels));
       const coarse = { controller, consumer, ...other, error: error === '' ? '' : '(other)' };
       const labels = fits(given, 1) ? given : fits(coarse, 2) ? coarse : { ...coarse, consumer: '(other)', error };
-      const row = getOrInsert(rows, JSON.stringify(labels), () => ({ labels, cells: [], usedAt: 0 }));
+      const row = rows.getOrInsertComputed(JSON.stringify(labels), () => ({ labels, cells: [], usedAt: 0 }));
       if (row.cells.length === 0) this.size++;
       row.usedAt = this.now();
       usage.addCells(row.cells, cells);

@@ -1,7 +1,6 @@
 // Counts the connections of routes with a limit, over all threads of a proxy. Each thread writes its own word, so one that
 // replaces a crashed thread starts from zero.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
 import { CounterLease, type Counters } from '#proxy/common/process/counter-lease.ts';
 
@@ -17,7 +16,7 @@ export class ConnectionCounts {
   /** Returns the function that gives the slot back, or null if the route has `max` connections. */
   take(route: string, max: number): (() => void) | null {
     const { shared, index, group } = this.context;
-    const { counts, lease } = getOrInsert(this.routes, route, () => {
+    const { counts, lease } = this.routes.getOrInsertComputed(route, () => {
       const first = new CounterLease(route);
       const opened = shared(`l4/${route}`, group?.count ?? 1, first);
       Atomics.store(opened.words, index, 0);

@@ -4,7 +4,6 @@
 // priority, from the namespace with the most queued bytes, and large ones first.
 
 import { wafLimits } from '#proxy/common/contract/reports/firewall.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Job } from '#proxy/filters/waf/engine/messages.ts';
 
 /** After this much work, all recorded times are halved. */
@@ -22,7 +21,7 @@ export class FirewallJobQueue {
 
   /** Returns the jobs that were dropped to make room, which may include this one. */
   add(job: Job): Job[] {
-    getOrInsert(this.queues, queueKey(job), (): Job[] => []).push(job);
+    this.queues.getOrInsertComputed(queueKey(job), (): Job[] => []).push(job);
     this.account(job, 1);
     const dropped: Job[] = [];
     while (this.bytes > wafLimits.queuedBytes) {
@@ -91,7 +90,7 @@ const sizes = new WeakMap<Job, boolean>();
  * costs as much as a long text.
  */
 export function isLarge(job: Job): boolean {
-  return getOrInsert(sizes, job, () => {
+  return sizes.getOrInsertComputed(job, () => {
     const { buffer, byteOffset, length } = job.request ?? new Uint8Array();
     const request = Buffer.from(buffer, byteOffset, length);
     let size = request.length;

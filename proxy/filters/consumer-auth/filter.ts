@@ -2,7 +2,6 @@
 // server.
 
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { rejection, rejectWithProblem } from '#proxy/pipeline/answers.ts';
 import { Consumer, type ConsumerDirectory, consumerSlot } from '#proxy/pipeline/consumer-directory.ts';
 import {
@@ -131,7 +130,7 @@ class ConsumerAuth implements FilterInstance<Result> {
     const forModelClients = isUsedUp(refusal) && { error: { type: usedUpErrorType, code, message } };
     if (forModelClients) headers.append('X-Should-Retry', 'false');
     const places = refusal === refusals.missingKey ? this.places.map(({ title }) => title).join(' or ') : '';
-    const error = getOrInsert(this.errors, code, () =>
+    const error = this.errors.getOrInsertComputed(code, () =>
       status === 429
         ? new ProxyError('RateLimited', `filter ${this.scope.name}: ${code}`)
         : rejection(this.scope, status, code),

@@ -1,6 +1,5 @@
 // Reads, reshapes and merges JSON. Numbers keep their digits, and a field called `__proto__` is like any other.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isExactNumber } from '#proxy/common/primitives/exact-json.ts';
 import { isMapping, type Mapping, memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { PartSpec } from './schema.ts';
@@ -27,7 +26,7 @@ export function compileShape({ unwrap, pick, omit = [], rename = {}, into }: Par
   const fieldAt = (path: string, picks: boolean): Field =>
     path.split('.').reduce((outer, name) => {
       outer.hasPicked ||= picks;
-      return getOrInsert(outer.inner, name, () => ({ inner: new Map() }));
+      return outer.inner.getOrInsertComputed(name, () => ({ inner: new Map() }));
     }, root);
   for (const path of pick ?? []) fieldAt(path, true).isPicked = true;
   for (const path of omit) fieldAt(path, false).isOmitted = true;

@@ -9,7 +9,6 @@ import {
   specificity,
   templateParts,
 } from '#proxy/common/contract/api-rules.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { decodeConfigured, decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { compile } from '#proxy/common/primitives/text/regexp.ts';
 import type { Validation } from './json-schema/validation.ts';
@@ -92,7 +91,7 @@ function insert(root: Node, operation: OperationRules, path: string): Node {
   const node = path.split('/').reduce(childOf, root);
   const names = templateParts(path).filter((_, at) => at % 2 === 1);
   const ranks = ranksOf(path, operation.multiSegment?.name);
-  getOrInsert((node.methods ??= new Map()), operation.method, () => ({ operation, names, ranks }));
+  (node.methods ??= new Map()).getOrInsertComputed(operation.method, () => ({ operation, names, ranks }));
   return root;
 }
 
@@ -121,9 +120,9 @@ function childOf(parent: Node, segment: string): Node {
     .filter((_, at) => at % 2 === 0)
     .map(decodeConfigured);
   if (texts.length === 1)
-    return getOrInsert<string, Node>((parent.fixed ??= new Map()), decodeConfigured(segment), () => ({}));
+    return (parent.fixed ??= new Map()).getOrInsertComputed(decodeConfigured(segment), () => ({}));
   parent.templated ??= new Map();
-  return getOrInsert(parent.templated, texts.join('{}'), () => ({ texts, node: {} })).node;
+  return parent.templated.getOrInsertComputed(texts.join('{}'), () => ({ texts, node: {} })).node;
 }
 
 function sortTemplates(node: Node): void {

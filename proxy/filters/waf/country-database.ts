@@ -4,7 +4,6 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { Reader } from 'mmdb-lib';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 
 export type CountryDatabase = Reader<object>;
@@ -85,7 +84,7 @@ async function openDatabase(configured: string, roots: readonly string[] | null)
   const facts = await stat(file);
   if (!isAllowed || !facts.isFile() || facts.size > maxDatabaseBytes) throw new Error('not allowed');
   const key = `${file} ${facts.ctimeMs}`;
-  return loaded.get(key)?.deref() ?? (await getOrInsert(loading, key, () => load(file, key)));
+  return loaded.get(key)?.deref() ?? (await loading.getOrInsertComputed(key, () => load(file, key)));
 }
 
 async function load(file: string, key: string): Promise<CountryDatabase> {

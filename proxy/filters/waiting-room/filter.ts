@@ -3,7 +3,6 @@
 import { hash } from 'node:crypto';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
@@ -162,7 +161,9 @@ class WaitingRoom implements FilterInstance<Result> {
     );
     respond(ctx, request, notice, cookie);
     ctx.fail(
-      getOrInsert(this.errors, state, () => rejection(this.scope, state === 'soldOut' ? 409 : 429, reasons[state])),
+      this.errors.getOrInsertComputed(state, () =>
+        rejection(this.scope, state === 'soldOut' ? 409 : 429, reasons[state]),
+      ),
     );
     return result;
   }

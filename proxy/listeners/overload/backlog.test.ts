@@ -3,7 +3,6 @@
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { WriteBatch } from '#proxy/protocols/http/write-batch.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { fc } from '#test/support/property.ts';
@@ -66,11 +65,11 @@ class Thread {
     const { backlog, now: since } = this;
     const respond = (): void => {
       this.spend(costMs);
-      if (this.now - since <= timeoutMs) getOrInsert(this.served, host, () => []).push(this.now - since);
+      if (this.now - since <= timeoutMs) this.served.getOrInsertComputed(host, () => []).push(this.now - since);
       onEnd();
     };
     if (backlog.admits(since)) return void this.responses.push(respond);
-    const [queue, waiting] = [backlog.queueOf(host), getOrInsert(this.waiting, source, () => new Set<Work>())];
+    const [queue, waiting] = [backlog.queueOf(host), this.waiting.getOrInsertComputed(source, () => new Set<Work>())];
     const begin = (): void => {
       waiting.delete(work);
       this.responses.push(

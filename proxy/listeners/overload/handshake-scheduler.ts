@@ -4,7 +4,6 @@
 // only refused after the longest wait.
 
 import type { Socket } from 'node:net';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Backlog } from './backlog.ts';
 import { longTurnMs } from './host-queue.ts';
 import { maxWaitMs, shortWaitMs, WaitQueue, type Work } from './wait-queue.ts';
@@ -80,7 +79,7 @@ export class HandshakeScheduler {
 
   private enqueue(host: string, socket: Socket, { begin, refuse }: HandshakeSteps): void {
     const { queue } = this;
-    const waiting = getOrInsert(this.rotation, host, (): Work[] => []);
+    const waiting = this.rotation.getOrInsertComputed(host, (): Work[] => []);
     const leaveRotation = (): void => {
       waiting.splice(waiting.indexOf(work), 1);
       if (waiting.length === 0) this.rotation.delete(host);

@@ -3,7 +3,6 @@
 
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
@@ -150,7 +149,7 @@ const maxRecentSpecLength = 8192;
 /** Filters never change their spec, so equal ones are parsed once. */
 function sharedSpec(definition: FilterDefinition, text: string, parse: () => Spec): Spec {
   if (text.length > maxRecentSpecLength || definition.schema.runsModule === true) return parse();
-  return getOrInsert(recentSpecs, definition, () => new TextTable(maxRecentSpecs)).getOrInsert(text, parse);
+  return recentSpecs.getOrInsertComputed(definition, () => new TextTable(maxRecentSpecs)).getOrInsert(text, parse);
 }
 
 /** Validates again, because this proxy may be older than its operator and must not ignore an unknown field. */

@@ -10,7 +10,6 @@ import { identityLabelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import type { ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { effectiveSettings, haveSameProtocol, withSharedTls } from '#proxy/upstream/connections/connection-settings.ts';
 import { Concurrency } from '#proxy/upstream/resilience/concurrency.ts';
@@ -175,7 +174,7 @@ export class PoolMonitor implements Disposable {
     for (const pool of this.pools.values()) {
       const { health, endpoints: unit } = pool.content;
       if (health === undefined || !affected(pool)) continue;
-      const endpoints = getOrInsert(endpointsByUnit, unit, () => this.readEndpoints(unit));
+      const endpoints = endpointsByUnit.getOrInsertComputed(unit, () => this.readEndpoints(unit));
       const former = pool.check;
       const isSame =
         former !== null && edited?.has(pool.name) !== true && haveSameProtocol(former.endpoints ?? null, endpoints);
@@ -211,7 +210,7 @@ export class PoolMonitor implements Disposable {
       this.checks.set((former.key = key), former);
       return former;
     }
-    const check: SharedCheck = getOrInsert(this.checks, key, () => {
+    const check: SharedCheck = this.checks.getOrInsertComputed(key, () => {
       const checker = new HealthChecker(this.deps.upstream, (endpoint, reason) =>
         this.onChecked(check, endpoint, reason),
       );

@@ -7,7 +7,6 @@ import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/
 import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { type Expiring, expiringIn } from '#proxy/common/contract/units/expiring.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { listOf, memberOf } from '#proxy/common/primitives/mapping.ts';
 import { mayHeal } from '#proxy/runtime/threads/bind-rejection.ts';
 import { PackedUnits } from './packed-units.ts';
@@ -152,7 +151,7 @@ export class UnitTable {
 
   /** The whole validity period of an accepted certificate, in milliseconds. Null if the unit holds no certificate. */
   certificateLifetime(name: string): number | null {
-    return getOrInsert(this.certificateLifetimes, name, () => lifetimeOf(this.accepted.get(name)?.content));
+    return this.certificateLifetimes.getOrInsertComputed(name, () => lifetimeOf(this.accepted.get(name)?.content));
   }
 
   private accept(units: readonly WireUnit[]): void {

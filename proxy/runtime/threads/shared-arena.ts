@@ -11,7 +11,6 @@ import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { type CounterLease, type Counters, privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { withLock } from '#proxy/common/process/thread-lock.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 /** Data threads have the indexes below this one. */
@@ -184,7 +183,7 @@ export class SharedArena {
   }
 
   private hold(entry: number, words: Int32Array, lease: CounterLease | undefined): Counters {
-    const hold = getOrInsert(this.holds, entry, () => ({ counters: { words }, leases: 0 }));
+    const hold = this.holds.getOrInsertComputed(entry, () => ({ counters: { words }, leases: 0 }));
     if (lease?.onEnd(entry, () => this.release(entry, hold)) !== false) hold.leases++;
     return hold.counters;
   }

@@ -2,7 +2,6 @@
 // the stats of each listener (proxy/listeners/stats.ts), and the connection counts per client and in total.
 
 import { randomInt } from 'node:crypto';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { createAddressTable, forgetAddresses } from '#proxy/listeners/address-slots.ts';
 import { createClientCounters, forgetClients } from '#proxy/listeners/client-slots.ts';
 import { statIndex, statsOf, sumOf, wordsFor } from '#proxy/listeners/stats.ts';
@@ -55,8 +54,7 @@ export class SharedMemory {
 
   /** A listener's connection counter. A re-added listener reuses it, because its old connections may still be open. */
   addListener(name: string): SharedBlock {
-    const buffer = getOrInsert(
-      this.connections,
+    const buffer = this.connections.getOrInsertComputed(
       name,
       () => new SharedArrayBuffer(wordsFor(this.threads) * Int32Array.BYTES_PER_ELEMENT),
     );

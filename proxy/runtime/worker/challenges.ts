@@ -2,7 +2,6 @@
 
 import { acmePrefix, type ChallengeContent } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { validationCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
 import type { Staged } from './staged.ts';
@@ -25,7 +24,7 @@ export class Challenges {
     const commit = (): void => {
       this.remove(name);
       this.byUnit.set(name, content);
-      getOrInsert(this.byHost[content.type], content.host, () => new Set()).add(content);
+      this.byHost[content.type].getOrInsertComputed(content.host, () => new Set()).add(content);
     };
     return { commit, discard: () => undefined };
   }
@@ -48,7 +47,7 @@ export class Challenges {
   certificateOf(gateway: string, host: string): ServedCertificate | null {
     const [challenge] = this.of('tls-alpn-01', gateway, host);
     if (challenge === undefined) return null;
-    return getOrInsert(this.certificates, challenge, () => {
+    return this.certificates.getOrInsertComputed(challenge, () => {
       const pair = validationCertificate(host, challenge.keyAuthorization, Date.now());
       return { name: `challenge ${host}`, content: { ...pair, names: [host], notBefore: 0, notAfter: 0 } };
     });

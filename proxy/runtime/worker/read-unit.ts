@@ -2,7 +2,6 @@
 // because ignoring the field could change its meaning.
 
 import { z } from 'zod';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import type { Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
 import { unitKinds, type AnyUnit, type Origin, type UnitKind } from '#proxy/common/contract/units/units.ts';
@@ -38,7 +37,7 @@ const schemas = new Map<UnitKind, { schema: z.ZodType; uses: number }>();
 const usesBeforeCompiling = 200;
 
 function schemaOf(kind: UnitKind): z.ZodType {
-  const entry = getOrInsert(schemas, kind, () => ({ schema: unitKinds[kind].content, uses: 0 }));
+  const entry = schemas.getOrInsertComputed(kind, () => ({ schema: unitKinds[kind].content, uses: 0 }));
   if (++entry.uses === usesBeforeCompiling) entry.schema = z.compile(entry.schema);
   return entry.schema;
 }

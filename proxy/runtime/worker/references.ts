@@ -1,8 +1,6 @@
 // Stable handles for units by name. A handle exists while the unit exists or something refers to it. References to a missing
 // unit therefore work as soon as the unit arrives.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-
 export class References<S> {
   private readonly create: (name: string) => S;
   private readonly slots = new Map<string, S>();
@@ -13,7 +11,7 @@ export class References<S> {
   }
 
   slot(name: string): S {
-    return getOrInsert(this.slots, name, () => this.create(name));
+    return this.slots.getOrInsertComputed(name, () => this.create(name));
   }
 
   find(name: string): S | null {

@@ -6,7 +6,6 @@
 // addresses of Pods are reused, and a withdrawn server or grant must take effect.
 
 import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { KeptUpstream } from '#proxy/pipeline/instance.ts';
 import type { ResolvedNames } from '#proxy/runtime/threads/thread-messages.ts';
@@ -57,7 +56,7 @@ export class RetiredUpstreams {
   keep(slot: UpstreamSlot): KeptUpstream | null {
     const { current: original } = slot;
     if (original === null) return null;
-    const retired = getOrInsert(this.all, original, (): Retired => {
+    const retired = this.all.getOrInsertComputed(original, (): Retired => {
       const instance = original.retiredCopy();
       const { content, endpoints } = original;
       const ownSlot = this.current.slotFor(instance, slot);

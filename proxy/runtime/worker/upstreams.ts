@@ -4,7 +4,7 @@
 import type { HasStates, UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { standbyOf } from '#proxy/common/contract/units/names.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
+import { ManyMap } from '#proxy/common/primitives/collections.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { endpointServers, preferNear } from '#proxy/upstream/connections/endpoint-servers.ts';
@@ -53,7 +53,7 @@ export class Upstreams {
   }
 
   streamsTo(unit: string): AwaitedCalls {
-    return getOrInsert(this.streams, unit, () => new AwaitedCalls());
+    return this.streams.getOrInsertComputed(unit, () => new AwaitedCalls());
   }
 
   begin(): void {

@@ -3,7 +3,6 @@
 import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineTrace, TraceStep } from '#proxy/pipeline/trace.ts';
 import type { Operation } from '#proxy/pipeline/request-trace.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { fixed, type FixedText } from '#proxy/common/process/metrics/text-bytes.ts';
 import { maskCredentialParameters } from '#proxy/common/primitives/text/credential-parameters.ts';
 import type { LogLine } from './access-log-line.ts';
@@ -167,7 +166,7 @@ export function writeAttributes(line: LogLine, operation: Operation, style: Attr
   const start = line.length;
   for (const [name, value] of Object.entries(operation.attributes())) {
     if (line.length > start) line.fixed(style.between);
-    line.fixed(getOrInsert(style.names, name, () => fixed(style.before(name))));
+    line.fixed(style.names.getOrInsertComputed(name, () => fixed(style.before(name))));
     if (typeof value === 'string') line.fixed(style.quote);
     line.value(String(value));
     if (typeof value === 'string') line.fixed(style.quote);

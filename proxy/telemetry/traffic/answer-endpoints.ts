@@ -10,7 +10,6 @@ import {
   type TrafficAnswer,
   type TrafficRow,
 } from '#proxy/common/contract/reports/traffic.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { endpointName } from './endpoint-tree.ts';
 import type { MeterTable } from './meter-table.ts';
 import type { TrafficMeter } from './meter.ts';
@@ -64,7 +63,9 @@ async function groupsOf(table: MeterTable, query: FullQuery): Promise<Group[]> {
       const part = endpointPart(name.part, endpointName(endpoint));
       const id = statsId(unit, part);
       if (names?.has(id) !== false)
-        getOrInsert(groups, id, () => ({ unit, part, pipeline, meters: [], score: 0 })).meters.push(endpoint.meter);
+        groups
+          .getOrInsertComputed(id, () => ({ unit, part, pipeline, meters: [], score: 0 }))
+          .meters.push(endpoint.meter);
     }
   }
   return [...groups.values()];

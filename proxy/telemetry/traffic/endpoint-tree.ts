@@ -3,7 +3,6 @@
 // A segment that may be an identifier or a token becomes `*`. So does every segment at a position that has had many
 // values. Only the values of successful requests count, and a 404 never adds an endpoint, so a scanner changes no real one.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { methodLabel } from '#proxy/telemetry/metrics/backend-labels.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import {
@@ -146,7 +145,7 @@ export class EndpointTree implements EndpointMeters {
 
   /** Creates the nodes that are missing. */
   private nodeOf(path: Endpoint['path']): PathNode {
-    if (typeof path === 'string') return getOrInsert((this.named ??= new Map()), path, () => new PathNode(path));
+    if (typeof path === 'string') return (this.named ??= new Map()).getOrInsertComputed(path, () => new PathNode(path));
     return path.reduce((node, segment) => {
       node.isCollapsed ||= segment === collapsed;
       if (segment === value || segment === collapsed) return (node.any ??= new PathNode(value));

@@ -2,8 +2,6 @@
 // arrived (http/template-bodies.ts). A Replay makes these attempts act as one run: each line is logged once, random choices
 // stay the same, and changes to maps are taken back before they are made again.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-
 /**
  * How many results of one kind of effect are remembered while a body arrives. Further effects happen again in each attempt.
  * No log line is repeated for that reason, because the access log keeps fewer lines of a request.
@@ -35,7 +33,7 @@ export class Replay {
   /** Calls `act`, unless an earlier attempt has come this far. In that case, returns the earlier result. */
   static once<T>(kind: string, act: () => T): T {
     if (current === null) return act();
-    const effect = getOrInsert(current.effects, kind, () => ({ results: [], next: 0 }));
+    const effect = current.effects.getOrInsertComputed(kind, () => ({ results: [], next: 0 }));
     if (effect.next === maxResults) return act();
     if (effect.next === effect.results.length) effect.results.push(act());
     // Type-safe because all results of one kind have the same type.

@@ -1,7 +1,7 @@
 // What upstreams derive from a list of targets. Thousands of routes may share one list, so each result is computed once
 // for a list. Lists and results are never changed.
 
-import { getOrInsert, memoized } from '#proxy/common/primitives/collections.ts';
+import { memoized } from '#proxy/common/primitives/collections.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import type { Target } from '../connections/target.ts';
 
@@ -40,7 +40,7 @@ export function without(targets: readonly Target[], endpoints: readonly string[]
   if (endpoints.length === 0) return targets;
   const subsets = subsetsOf(targets);
   if (subsets.size > maxSubsets) subsets.clear();
-  return getOrInsert(subsets, endpoints.join(' '), () => {
+  return subsets.getOrInsertComputed(endpoints.join(' '), () => {
     const removed = new Set(endpoints);
     return targets.flatMap((target) => {
       const pools = target.pools.filter(({ endpoint }) => !removed.has(endpoint));

@@ -5,7 +5,7 @@
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
-import { fitted, getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { fitted } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { createPool } from './create-pool.ts';
@@ -120,7 +120,7 @@ export class PoolSet {
 
   private dualStackOf(host: string, addresses: readonly string[]): DualStack | null {
     if (new Set(addresses.map(isIP)).size < 2) return null;
-    return getOrInsert((this.dualStacks ??= new Map<string, DualStack>()), host, () => ({ working: null }));
+    return (this.dualStacks ??= new Map<string, DualStack>()).getOrInsertComputed(host, () => ({ working: null }));
   }
 
   /**

@@ -1,7 +1,6 @@
 // The pool sets that the upstreams of a thread share. Upstreams of one namespace that lead to the same endpoints with the
 // same connection settings use one set, so memory and the work for a changed Pod do not grow with the number of routes.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import type { UpstreamQueues } from '../deps.ts';
 import type { PoolSet } from './pool-set.ts';
@@ -10,7 +9,7 @@ const byQueues = new WeakMap<UpstreamQueues, SharedPools>();
 
 /** The upstreams that share their queues are those of one thread. */
 export function sharedPoolsOf(queues: UpstreamQueues): SharedPools {
-  return getOrInsert(byQueues, queues, () => new SharedPools());
+  return byQueues.getOrInsertComputed(queues, () => new SharedPools());
 }
 
 class SharedPools {
@@ -19,7 +18,7 @@ class SharedPools {
 
   /** Returns the set with these settings, and adds the caller to its users. */
   join(key: string, settings: ConnectionSettings, create: () => PoolSet): PoolSet {
-    const sets = getOrInsert(this.sets, key, () => []);
+    const sets = this.sets.getOrInsertComputed(key, () => []);
     const known = sets.find((set) => set.settings === settings);
     if (known !== undefined) {
       known.users++;

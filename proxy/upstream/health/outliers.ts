@@ -4,7 +4,6 @@
 //                                     ▲────── one failure, for longer ───┘
 
 import type { OutliersContent } from '#proxy/common/contract/units/balancing.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { PoolTrouble } from './trouble.ts';
 
 interface History {
@@ -89,7 +88,8 @@ export class Outliers {
   /** Takes over the histories from before a change of the settings. */
   adopt(previous: Outliers): void {
     this.version++;
-    for (const [endpoint, history] of previous.histories) getOrInsert(this.histories, endpoint, () => ({ ...history }));
+    for (const [endpoint, history] of previous.histories)
+      this.histories.getOrInsertComputed(endpoint, () => ({ ...history }));
   }
 
   /** Forgets all other endpoints. */

@@ -5,7 +5,6 @@
 // A refusal must free what is short. A short request to a healthy backend holds nothing for long, so established tunnels
 // and streams only count against new tunnels, until the shortage is critical.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { pressure, type Resource, resourceNames, type Shortage } from '#proxy/protocols/exchange/pressure.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
@@ -45,7 +44,9 @@ class CallCounts {
   }
 
   isRefused(pool: CallHolder, shortage: Shortage): boolean {
-    const threshold = getOrInsert(this.thresholds, shortage, () => thresholdOf([...this.byBackend.values()], shortage));
+    const threshold = this.thresholds.getOrInsertComputed(shortage, () =>
+      thresholdOf([...this.byBackend.values()], shortage),
+    );
     return this.of(pool) >= threshold;
   }
 

@@ -7,7 +7,6 @@ import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { Prediction } from '#operator/admin/explain/prediction.ts';
 import { explainCommand } from '#operator/commands/explain/explain.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { explain } from '#proxy/runtime/explain/explain.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { chartFlags } from '#test/support/manual/chart-flags.ts';
@@ -39,7 +38,7 @@ it.each(taskExamples().map((example) => [example.title, example] as const))('%s'
   for (const exchange of exchanges) {
     const { target, status, location } = exchange;
     const question = questionOf(example, exchange);
-    const prediction = await getOrInsert(predictions, question.join(), () => predict(question, manifests));
+    const prediction = await predictions.getOrInsertComputed(question.join(), () => predict(question, manifests));
     const trace = ownResponses.get(`${target.split('?')[0]} ${status}`);
     const got = trace === undefined ? ofServer : { status, location };
     const said =

@@ -6,7 +6,6 @@ import { allRights } from '#operator/admin/console/access/viewer.ts';
 import { changesQuery, listChanges } from '#operator/admin/console/views/changes-view.ts';
 import type { ViewContext } from '#operator/admin/console/views/view-context.ts';
 import { waitForVerdict } from '#operator/commands/changes/wait.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
@@ -116,7 +115,7 @@ async function hostOf(seed: number) {
         const record = records.get(prefix)?.get(kind) as RequestRecord;
         if (duration === 0) return send(record);
         const begun = new BegunRequest(table, record, clock.now(), kind === 'socket' || kind === 'watch');
-        getOrInsert(open, time + Math.ceil(duration), () => []).push(begun);
+        open.getOrInsertComputed(time + Math.ceil(duration), () => []).push(begun);
       });
       time++;
     });

@@ -3,7 +3,6 @@
 import { appendFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { newTally, one, Pace, type Tally } from '../chaos/tally.ts';
 
 /** How long anybody waits for a response, or for a change to take effect. */
@@ -26,7 +25,10 @@ export class Activities {
   }
 
   tally(name: string, leastPerMinute: number): Tally {
-    return getOrInsert(this.all, name, () => ({ ...newTally(), least: Math.ceil(leastPerMinute * this.minutes) }));
+    return this.all.getOrInsertComputed(name, () => ({
+      ...newTally(),
+      least: Math.ceil(leastPerMinute * this.minutes),
+    }));
   }
 
   /** Runs `action` every so many seconds, but never twice at once. A slow machine must manage half of the rounds. */

@@ -15,7 +15,6 @@ import { matchOrderAnnotation } from '#operator/dialects/gateway-api/resources/g
 import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { listOf, type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { Names } from '../names.ts';
@@ -292,7 +291,7 @@ export class ObjectWriter {
   /** All routes of a namespace that need the same steps of a policy share one Pipeline. */
   private pipelineFor({ object, steps: all }: Converted, steps = all, { namespace }: ObjectKey = object): string {
     const spec = pipelineOf(steps);
-    return getOrInsert(this.pipelines, JSON.stringify([keyOf(object), namespace, spec]), () =>
+    return this.pipelines.getOrInsertComputed(JSON.stringify([keyOf(object), namespace, spec]), () =>
       this.add('Pipeline', { ...sourceOf(object), namespace }, spec),
     );
   }

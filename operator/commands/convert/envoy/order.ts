@@ -11,7 +11,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { corsSchema } from '#operator/dialects/gateway-api/resources/route-filters.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { apiKindOf, type Plan } from './plan.ts';
@@ -200,7 +199,7 @@ export class Order {
   }
 
   private replacementsOf(attachment: Attachment): Replacements {
-    return getOrInsert(this.replacements, attachment, () => replacementsOf(attachment, this.plan.attachments));
+    return this.replacements.getOrInsertComputed(attachment, () => replacementsOf(attachment, this.plan.attachments));
   }
 }
 

@@ -2,7 +2,6 @@
 
 import { keyOf, type RawObject, titleOf } from '#operator/resources/object.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { State } from './state.ts';
@@ -58,7 +57,7 @@ export class EditedObjects {
 
   /** Like of(), but includes all units that the unit refers to, directly or indirectly. */
   behind(name: string): readonly string[] {
-    return getOrInsert(this.byUnit, name, () => {
+    return this.byUnit.getOrInsertComputed(name, () => {
       const unit = this.state.units.get(name);
       const below = unit === undefined ? [] : unitReferences(unit).flatMap((inner) => this.behind(inner));
       return [...new Set([...this.of(name), ...below])];

@@ -4,7 +4,6 @@
 
 import { isCovered, type PublicPath, publicPathText } from '#proxy/common/contract/logins/public-paths.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { RouteFilter } from './guards.ts';
 import type { Port } from './port.ts';
 import type { Difference } from './settings.ts';
@@ -68,7 +67,7 @@ export class ProtectedServers {
       this.routes = new Map();
       for (const treatment of this.ports.flatMap((port) => port.treatments()))
         for (const one of treatment.servers)
-          getOrInsert(this.routes, one.name, () => []).push(checksOf(treatment, one));
+          this.routes.getOrInsertComputed(one.name, () => []).push(checksOf(treatment, one));
     }
     return this.routes.get(server) ?? [];
   }

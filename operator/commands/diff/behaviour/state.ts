@@ -11,7 +11,6 @@ import { isBundle, unpack } from '#proxy/common/contract/bundled-code.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit, UnitContent, UnitKind } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
@@ -82,7 +81,7 @@ export class State {
   versionOf(name: string | null | undefined): string {
     const unit = this.units.get(name ?? '');
     if (unit === undefined) return '';
-    return getOrInsert(this.versions, unit.name, () => {
+    return this.versions.getOrInsertComputed(unit.name, () => {
       if (unit.kind === 'endpoints') return canonicalJson(this.service(unit.name).identity);
       const functions = unit.origins
         .filter(({ kind }) => kind === 'FunctionSpec')
@@ -94,7 +93,7 @@ export class State {
 
   /** The Consumers and Plans of a unit of kind `consumers`. The unit is missing while its namespace has none. */
   directory(unit: string): Directory {
-    return getOrInsert(this.directories, unit, () => {
+    return this.directories.getOrInsertComputed(unit, () => {
       const { plans = [], shards = [] } = this.content(unit, 'consumers') ?? {};
       const consumers = shards.flatMap((shard) => this.content(shard, 'consumers')?.consumers ?? []);
       return {

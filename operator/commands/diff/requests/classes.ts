@@ -2,7 +2,6 @@
 // classes that it treats alike, and this file picks a member of each. Regular expressions are the exception (doubts.ts).
 
 import type { IpFilterContent, PathContent } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { boundaryAddresses } from '#proxy/common/primitives/net/boundaries.ts';
 import { isAmbiguous } from '#proxy/common/primitives/paths/path-readings.ts';
 import { escapePath, headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
@@ -149,7 +148,7 @@ const knownAddresses = new Map<string, readonly string[]>();
 /** One client address for each way in which the IP filters together can allow or block. */
 export function addressClasses(lists: readonly IpFilterContent[]): readonly string[] {
   const distinct = new Map(lists.map((list) => [JSON.stringify(list), list]));
-  return getOrInsert(knownAddresses, [...distinct.keys()].join(), () => {
+  return knownAddresses.getOrInsertComputed([...distinct.keys()].join(), () => {
     const filters = Array.from(distinct.values(), (list) => compileIpFilter('', '', list));
     const all = boundaryAddresses(
       [...distinct.values()].flatMap(({ allowIPs, blockIPs }) => allowIPs.concat(blockIPs)),

@@ -1,6 +1,5 @@
 // Finds texts that a regular expression matches, by walking the program that RE2 compiles it to.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { compileRe2 } from '#proxy/common/primitives/text/regexp.ts';
 
 export interface Expression {
@@ -30,7 +29,7 @@ const maxExamples = 32;
 const known = new Map<string, Expression>();
 
 export function expressionOf(pattern: string): Expression {
-  return getOrInsert(known, pattern, () => {
+  return known.getOrInsertComputed(pattern, () => {
     const regexp = compileRe2(pattern);
     // The library has no types for it. expression.test.ts fails if it changes.
     const { prog } = regexp.re2() as unknown as { readonly prog: Program };

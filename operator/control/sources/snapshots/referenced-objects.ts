@@ -6,7 +6,6 @@
 //   outdated   the former content, for a limited time. It only serves what is unchanged
 //   unread     the version without content, which closes the routes that need it
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { ObjectReads, type ReadDeps } from '#operator/kubernetes/watch/object-reads.ts';
 import { noMetadata, parseKey, type RawObject } from '#operator/resources/object.ts';
 import { eventOf, type ObjectEvent } from '../object-event.ts';
@@ -87,7 +86,7 @@ export class ReferencedObjects implements Disposable {
   }
 
   retain(key: string): void {
-    const entry = getOrInsert(this.entries, key, () => ({
+    const entry = this.entries.getOrInsertComputed(key, () => ({
       references: 0,
       versions: [],
       stored: null,

@@ -4,7 +4,6 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { idleLimits, type Use } from '#operator/compile/routes/backend-warnings.ts';
 import { plainMatch } from '../nginx/compile/paths.ts';
@@ -21,7 +20,7 @@ export function limitWarnings(read: Reader, { rules, settings, nginx }: IngressS
       const at = `spec.rules[${rule.index}].http.paths[${path.index}].backend`;
       const match = settings.rewriteTarget === '' ? { pathRegexp: `^${path.path}` } : plainMatch(path);
       const passed = { path: '', pathPrefix: '', pathRegexp: '', methods: [], ...match, rewriteTarget };
-      getOrInsert(uses, path.backend.name, (): Use => ({ at, paths: [] })).paths.push(passed);
+      uses.getOrInsertComputed(path.backend.name, (): Use => ({ at, paths: [] })).paths.push(passed);
     }
   }
   return idleLimits(read, uses, { object, isRadix: false, rewrite: 'rewrite-target' });

@@ -1,7 +1,6 @@
 // The hosts of the TLS entries of an Ingress. Computed in linear time and cached, because an Ingress can have
 // thousands of rules and entries, and must not delay others. tls.ts decides between several Ingresses with the same host.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { IngressSpec, IngressTls } from '../resources/ingress.ts';
 import { wwwCounterpart } from '../nginx/compile/claims.ts';
 
@@ -111,7 +110,7 @@ function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   const withoutHosts = new Set(tls.filter(({ hosts }) => hosts.length === 0).slice(-maxEntriesWithoutHosts));
   for (const entry of tls) {
     for (const host of withoutHosts.has(entry) ? ruled : entry.hosts) {
-      if (secrets.get(host) !== entry.secretName) getOrInsert(overridden, entry.secretName, () => []).push(host);
+      if (secrets.get(host) !== entry.secretName) overridden.getOrInsertComputed(entry.secretName, () => []).push(host);
     }
   }
   return { ruled, configured, bySecret, overridden };

@@ -3,7 +3,6 @@
 
 import { type Diagnostic, diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { ChallengeContent } from '#proxy/common/contract/units/challenge-unit.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { type Output, type Source, digest, emit, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type InputKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import type { AutoCertificates, AutoCertRequest } from '#operator/compile/hooks.ts';
@@ -161,7 +160,7 @@ function hostsByCertificate(
   ])) {
     const name =
       listed.size === 0 ? host : [host, `*${host.slice(host.indexOf('.'))}`].find((each) => listed.has(each));
-    if (name !== undefined) getOrInsert(names, name, () => []).push(host);
+    if (name !== undefined) names.getOrInsertComputed(name, () => []).push(host);
     // As in Easegress, the other hosts of an HTTPServer may have certificates of their own.
     else if (request.takesDomains !== true || !isOwn)
       refuse(`${host} is not among the \`domains\` of ${titleOf(manager)}; add it there`, host);
@@ -173,7 +172,7 @@ const knownDomains = new WeakMap<ManagerSpec, Map<string, ManagerSpec['domains']
 
 /** The manager's `domains` by name. Cached, because there is one lookup for every host. */
 function domainsByName(spec: ManagerSpec) {
-  return getOrInsert(knownDomains, spec, () => Map.groupBy(spec.domains, ({ name }) => name));
+  return knownDomains.getOrInsertComputed(spec, () => Map.groupBy(spec.domains, ({ name }) => name));
 }
 
 function challengesOf(spec: ManagerSpec, name: string): ChallengeType[] {

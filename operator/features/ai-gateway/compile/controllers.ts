@@ -13,7 +13,6 @@ import { sharedObjectHint } from '#operator/compile/tenancy/shared-objects.ts';
 import { takePools } from '#operator/compile/upstreams/upstreams.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { budgetLimits, type ConsumerContent } from '#proxy/common/contract/units/consumers-unit.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { type SourcedText, sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { tryFileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -95,7 +94,7 @@ function findDuplicateKeys(
           ? key
           : tryFileText(Buffer.from(values[sourceId(key.valueFrom)]?.base64 ?? '', 'base64'));
       if (typeof text !== 'string') return [];
-      const holder = getOrInsert(holders, text.trim(), () => name);
+      const holder = holders.getOrInsertComputed(text.trim(), () => name);
       if (holder === name || text === '') return [];
       const message = `consumer "${holder}" has the same key, and gets its calls; give "${name}" a key of its own`;
       return diagnostic('ConsumerKeyShared', object, `spec.consumers[${index}].keys[${at}]`, message);

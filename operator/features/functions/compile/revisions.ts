@@ -1,6 +1,5 @@
 // The revisions of a function, and how its `traffic` divides requests among them.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { functionLabel, readyLabel, revisionName } from '../resources/revision.ts';
 import type { FunctionSpec } from '../resources/spec.ts';
 import type { FunctionRuntime } from '../resources/template.ts';
@@ -61,7 +60,7 @@ export function sharesOf(
   const latest = (revisions.findLast(({ ready }) => ready) ?? revisions.at(-1))?.name;
   const newer = [...names.slice(names.indexOf(latest ?? '') + 1), upcoming];
   const shares = new Map(names.map((name) => [name, { name, percent: 0, tags: new Array<string>() }]));
-  const shareOf = (name: string) => getOrInsert(shares, name, () => ({ name, percent: 0, tags: [] }));
+  const shareOf = (name: string) => shares.getOrInsertComputed(name, () => ({ name, percent: 0, tags: [] }));
   for (const { revision = latest, percent, tag } of traffic.length === 0 ? allToLatest : traffic) {
     if (revision === undefined) continue;
     shareOf(newer.includes(revision) ? (latest ?? revision) : revision).percent += percent;

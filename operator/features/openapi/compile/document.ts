@@ -1,7 +1,6 @@
 // An OpenAPI document while it is read: its references, what cannot be checked, and the bound on the work that it causes.
 
 import { readYaml } from '#operator/resources/yaml/yaml.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isMapping, type Mapping, mappingOf, memberOf, tryJson } from '#proxy/common/primitives/mapping.ts';
 import { decodeConfigured } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { abridged, quoted } from '#proxy/common/primitives/text/wording.ts';
@@ -61,7 +60,7 @@ export class ApiDocument {
   }
 
   noteUnchecked(at: string, message: string): void {
-    getOrInsert(this.omissions, message, () => ({ at, count: 0 })).count++;
+    this.omissions.getOrInsertComputed(message, () => ({ at, count: 0 })).count++;
   }
 
   warnings(): string[] {

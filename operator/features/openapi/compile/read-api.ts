@@ -12,7 +12,6 @@ import {
   relatedSchemas,
   type SchemaId,
 } from '#proxy/common/contract/api-rules.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import {
   isMapping,
   listOf,
@@ -153,9 +152,9 @@ class RulesReader {
     const bases =
       this.options.basePath === undefined
         ? (servers ?? [{}]).flatMap((server) =>
-            getOrInsert(this.basePaths, document.counted(server), () => basePathsOf(server)).map((one) =>
-              document.counted(one),
-            ),
+            this.basePaths
+              .getOrInsertComputed(document.counted(server), () => basePathsOf(server))
+              .map((one) => document.counted(one)),
           )
         : [this.options.basePath];
     const paths = bases.map((base) => document.counted(base.replace(/\/$/, '') + template));

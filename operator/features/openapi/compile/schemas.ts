@@ -10,7 +10,6 @@ import {
   type SchemaId,
   type SchemaRules,
 } from '#proxy/common/contract/api-rules.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isMapping, listOf, type Mapping } from '#proxy/common/primitives/mapping.ts';
 import { compile, maxPatternLength, RegexpError, writtenOut } from '#proxy/common/primitives/text/regexp.ts';
 import { abridged, quoted } from '#proxy/common/primitives/text/wording.ts';
@@ -93,7 +92,7 @@ export class SchemaTable {
   }
 
   private idOf(schema: unknown, at: string): SchemaId {
-    return getOrInsert(this.ids, schema, () => {
+    return this.ids.getOrInsertComputed(schema, () => {
       if (!isMapping(schema)) throw new DocumentError(at, 'expected a schema, which is a mapping');
       const rules: SchemaRules = {};
       this.document.used.add(schema);
@@ -214,7 +213,7 @@ export class SchemaTable {
 
   /** The pattern in the syntax of RE2. Null if `skipUnsupportedPatterns` skips it. */
   private patternOf(configured: string, at: string): string | null {
-    const pattern = getOrInsert(this.patterns, configured, () => this.translate(configured));
+    const pattern = this.patterns.getOrInsertComputed(configured, () => this.translate(configured));
     if (typeof pattern === 'string') return pattern;
     const fault = `the pattern ${quoted(configured)} cannot be run in linear time (${abridged(pattern.reason, 100)})`;
     const { skipUnsupportedPatterns, skipPatternsName = '`skipUnsupportedPatterns`' } = this.options;

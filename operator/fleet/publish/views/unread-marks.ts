@@ -12,7 +12,6 @@ import {
   type UnreadMark,
   type UnreadPolicies,
 } from '#proxy/common/contract/units/unread.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { scopeOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
 
 export type UnitChanges = Pick<CompileDelta, 'upserts' | 'removes'>;
@@ -92,8 +91,8 @@ export class UnreadMarks {
       const [key = '', target = ''] = id.split(' ');
       // Up to 16 units per namespace, so that one edit among thousands of Consumers sends few stamps.
       const name = unitName('stamps', key.split('/')[1] ?? '', digest(key).slice(0, 1));
-      const shard = getOrInsert(this.shards, name, () => new Map<string, Referrer>());
-      const referrer = getOrInsert(shard, key, (): Referrer => ({ references: new Map(), stamp: '' }));
+      const shard = this.shards.getOrInsertComputed(name, () => new Map<string, Referrer>());
+      const referrer = shard.getOrInsertComputed(key, (): Referrer => ({ references: new Map(), stamp: '' }));
       if (reference === null) referrer.references.delete(target);
       else referrer.references.set(target, reference);
       const all = [...referrer.references.values()].toSorted((a, b) => (a.target < b.target ? -1 : 1));

@@ -3,7 +3,6 @@
 // has only the counts since the previous response. A request counts for the moment when it began.
 
 import { z } from 'zod';
-import { getOrInsert } from '../../primitives/collections.ts';
 import { fnv1 } from '../../primitives/fnv.ts';
 import { hostMatch, type PathContent } from '../units/units.ts';
 
@@ -124,7 +123,7 @@ export function addSteps(total: HostTraffic['steps'], more: HostTraffic['steps']
 export function sumHostTraffic(parts: readonly HostTraffic[]): Map<string, HostTraffic> {
   const sums = new Map<string, HostTraffic>();
   for (const part of parts) {
-    const sum = getOrInsert(sums, part.id, () => noTraffic(part.id));
+    const sum = sums.getOrInsertComputed(part.id, () => noTraffic(part.id));
     for (const period of ['before', 'shortlyBefore', 'after'] as const) addCounts(sum[period], part[period]);
     for (const [second, more] of part.seconds) addToSecond(sum, second, more);
     addSteps(sum.steps, part.steps);

@@ -2,7 +2,6 @@
 // lists revoke.
 
 import { X509Certificate } from 'node:crypto';
-import { getOrInsert } from '../collections.ts';
 import { RecentTexts } from '../text/recent-texts.ts';
 import { sha256Hex } from './digest.ts';
 import { blocksIn, readPem } from './pem.ts';
@@ -64,7 +63,7 @@ export class RevokedCertificates {
 
   constructor(pem: string) {
     for (const { issuer, entries } of blocksIn(pem).flatMap(({ der }) => (der === null ? [] : [readList(der)]))) {
-      const serials = getOrInsert(this.serials, issuer, () => new Set());
+      const serials = this.serials.getOrInsertComputed(issuer, () => new Set());
       for (let rest = entries; rest.length > 0;) {
         const entry = firstElement(rest);
         serials.add(firstElement(entry.content).content.toString('hex'));

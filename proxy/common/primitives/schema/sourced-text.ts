@@ -7,7 +7,6 @@
 // Secret, and never the text of a response.
 
 import { z } from 'zod';
-import { getOrInsert } from '../collections.ts';
 import { requiredText, text } from './fields.ts';
 import { type FieldMeta, metaOf, shapeOf, unwrap } from './shape.ts';
 
@@ -119,8 +118,7 @@ const withSources = new WeakMap<z.ZodType, boolean>();
 
 /** Most schemas have no sources, and in the others most branches have none. */
 function hasSources(schema: z.ZodType): boolean {
-  return getOrInsert(
-    withSources,
+  return withSources.getOrInsertComputed(
     schema,
     () => isSourced(schema) || naming.has(unwrap(schema)) || branches(schema).some(hasSources),
   );

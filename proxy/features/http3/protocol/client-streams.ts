@@ -1,7 +1,6 @@
 // The unidirectional streams of a client (RFC 9114 6.2): its control stream, and the two of QPACK. Without push and dynamic
 // tables nothing on them changes what we do, so they are only checked.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import {
   ConnectionError,
   errorCode,
@@ -43,7 +42,7 @@ export class ClientStreams implements FrameSink {
 
   read(id: number): void {
     const { quic } = this;
-    const stream = getOrInsert(this.streams, id, () => ({ type: -1, start: Buffer.alloc(0) }));
+    const stream = this.streams.getOrInsertComputed(id, () => ({ type: -1, start: Buffer.alloc(0) }));
     let data: Buffer;
     do {
       data = quic.read(id, readBytes);

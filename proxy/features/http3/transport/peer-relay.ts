@@ -8,7 +8,7 @@
 
 import { createSocket, type Socket } from 'node:dgram';
 import { createHmac } from 'node:crypto';
-import { getOrInsert, evictOldest } from '#proxy/common/primitives/collections.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { maxQueuedBytes, noLookup } from '#proxy/listeners/udp/udp-sockets.ts';
 import type { AddStat } from '../stats.ts';
@@ -78,7 +78,7 @@ export class PeerRelay {
   /** Resolves when the datagram is sent or lost. */
   send(datagram: Buffer, to: Address): Promise<void> {
     const type = to.host.includes(':') ? 'udp6' : 'udp4';
-    const socket = getOrInsert(this.sockets, type, () => this.open(type));
+    const socket = this.sockets.getOrInsertComputed(type, () => this.open(type));
     return new Promise((resolve) => {
       const done = (error: Error | null): void => {
         if (error !== null) this.add('dropped_total', 1);

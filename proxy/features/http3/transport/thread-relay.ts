@@ -1,7 +1,6 @@
 // Passes datagrams to the thread that owns their connection. The kernel picks a thread by the client's address, so that is
 // needed after a client has moved. The owner answers from its own socket.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import type { ThreadContext, ThreadGroupFacts } from '#proxy/runtime/worker/thread-feature.ts';
@@ -53,7 +52,7 @@ export class ThreadRelay {
     Atomics.add(this.queued.words, thread, 1);
     this.add('forwarded_total', 1);
     if (this.batches.size === 0) setImmediate(() => this.post());
-    getOrInsert(this.batches, thread, () => []).push(datagram);
+    this.batches.getOrInsertComputed(thread, () => []).push(datagram);
   }
 
   close(): void {

@@ -3,7 +3,6 @@
 
 import { type Call, maxCallees } from '#proxy/common/contract/reports/mesh-calls.ts';
 import type { SidecarSide } from '#proxy/common/contract/sidecar.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
 
 /** `unresolved`: no operator has said in time whether the address is in the mesh. */
@@ -32,7 +31,7 @@ export class ConnectionTally {
     const key = `${side} ${service} ${handling}`;
     if (this.edges.size >= maxCallees && !this.edges.has(key)) return () => {};
     const call: Call = { ...noRequests, to: service, relayed: side === 'incoming' ? 'fromOutside' : handling };
-    const edge = getOrInsert(this.edges, key, () => ({ call, open: 0, closedAt: 0 }));
+    const edge = this.edges.getOrInsertComputed(key, () => ({ call, open: 0, closedAt: 0 }));
     edge.open++;
     return () => {
       edge.open--;

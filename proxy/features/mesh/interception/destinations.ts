@@ -4,7 +4,6 @@
 
 import { maxDestinations, type MeshContent, type MeshPart } from '#proxy/common/contract/units/mesh-unit.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { Staged } from '#proxy/runtime/worker/staged.ts';
 import type { ThreadPart } from '#proxy/runtime/worker/thread-feature.ts';
@@ -110,7 +109,7 @@ export class Destinations implements ThreadPart {
   }
 
   private subscribe(address: string): Subscription {
-    return getOrInsert(this.subscriptions, address, () => ({
+    return this.subscriptions.getOrInsertComputed(address, () => ({
       destination: this.lookUp(address),
       users: 0,
       waiting: new Set(),

@@ -4,7 +4,6 @@
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { IsAlive } from '#proxy/upstream/health/awaited.ts';
@@ -15,7 +14,7 @@ const timeoutMs = 5000;
 export function livenessCheck(): IsAlive {
   const running = new Map<string, Promise<boolean>>();
   return (endpoint) =>
-    getOrInsert(running, endpoint, () => isReachable(endpoint).finally(() => running.delete(endpoint)));
+    running.getOrInsertComputed(endpoint, () => isReachable(endpoint).finally(() => running.delete(endpoint)));
 }
 
 /**

@@ -3,7 +3,6 @@
 
 import { gatewayId } from '#proxy/common/contract/mesh-identity.ts';
 import { sidecarListener, type MeshServiceName, type SidecarSide } from '#proxy/common/contract/sidecar.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { familyHead, labelText, type Format } from '#proxy/common/process/metrics/exposition.ts';
 import { defaultBuckets } from '#proxy/common/process/metrics/duration-buckets.ts';
 import type { RequestObserver, RequestRecord } from '#proxy/telemetry/metrics/record.ts';
@@ -131,7 +130,7 @@ export class CallMetrics implements RequestObserver {
     const hasRoom = (): boolean => table.has(own) || table.size < maxPeers;
     if (!hasRoom() && performance.now() - this.sweptAt >= sweepIntervalMs) this.forgetUnused();
     const labels = hasRoom() ? own : this.labelsOf(side, other, '');
-    return getOrInsert(table, labels, () => new Calls(labels));
+    return table.getOrInsertComputed(labels, () => new Calls(labels));
   }
 
   private labelsOf(direction: SidecarSide, peer: MeshServiceName, canary: string): string {

@@ -2,7 +2,6 @@
 // are checked first, and then the patterns. Within each group, `deny` wins. Access that no rule allows is forbidden.
 
 import type { AclFile, TopicAccess, TopicRule } from '#proxy/common/contract/mosquitto-files.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { PacketHooks } from '../broker-types.ts';
 import { FilterTree } from '../store/filter-tree.ts';
 import type { Reader } from '../store/store.ts';
@@ -30,7 +29,8 @@ export class Acl {
     const rules = this.file.users.get(client.username);
     const ofUser =
       rules &&
-      getOrInsert(this.trees, rules, () => treeOf(rules))
+      this.trees
+        .getOrInsertComputed(rules, () => treeOf(rules))
         .match(topic)
         .flat();
     return (ofUser && verdictOf(ofUser, wanted)) ?? verdictOf(this.ofPatterns(client, topic), wanted) ?? false;

@@ -68,7 +68,7 @@ type Opened = ReturnType<typeof open>;
 let opened: Opened | undefined;
 let reading: Iterator<unknown> | undefined;
 
-/** Up to Node 24.16, a finished iterator of a statement starts again. A generator stays finished. */
+/** In Node 26.0, a finished iterator of a statement starts again. A generator stays finished. */
 function* rowsOf({ db }: Opened, table: keyof Rows): Generator {
   const statement = db.prepare(`SELECT * FROM ${table} ${table === 'queued' ? 'ORDER BY message, id' : ''}`);
   yield* statement.iterate();

@@ -1,6 +1,5 @@
 // One provider of a running filter. It builds each request anew, so nothing that identifies a client reaches it.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
 import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
@@ -43,7 +42,7 @@ export class Provider {
   }
 
   request(api: Api, body: Buffer | Buffer[] | null, clientHeaders: HeaderList): UpstreamRequest {
-    const head = getOrInsert(this.heads, api, () => {
+    const head = this.heads.getOrInsertComputed(api, () => {
       const headers = HeaderList.of(['Content-Type', 'application/json'], ['User-Agent', 'easegress']);
       for (const [name, value] of providerHeaders({ ...this.spec, headers: this.headers }, api.format, this.key))
         headers.set(name, headerBytes(value));

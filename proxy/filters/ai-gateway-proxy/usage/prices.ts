@@ -2,7 +2,6 @@
 
 import type { ModelPrice } from '@pydantic/genai-prices';
 import { LRUCache } from 'lru-cache';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { matchesModel } from '#proxy/toolkit/consumers/selection.ts';
 import { tokenKinds, Tokens } from '../formats/tokens.ts';
 import type { Target } from '../providers/models.ts';
@@ -23,7 +22,9 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
   const known = new LRUCache<string, Rates>({ max: 512, ttl: 60_000, ttlResolution: 0 });
   const atOnePrice: CostOf = ({ price, provider: { spec }, model }, requestedModel, tokens) => {
     if (price !== undefined || list === null) return costOf(price ?? {}, tokens);
-    const rates = getOrInsert<string, Rates>(known, `${spec.name} ${model ?? requestedModel}`, () => {
+    const key = `${spec.name} ${model ?? requestedModel}`;
+    let rates = known.get(key);
+    if (rates === undefined) {
       const seller = priceListSelector(spec);
       const found = (seller && list.calcPrice({}, model ?? requestedModel, seller)?.model_price) ?? {};
       const {
@@ -32,8 +33,9 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
         cache_read_mtok: cacheRead,
         cache_write_mtok: cacheWrite,
       } = found;
-      return { input, output, cacheRead, cacheWrite };
-    });
+      rates = { input, output, cacheRead, cacheWrite };
+      known.set(key, rates);
+    }
     return costOf(rates, tokens);
   };
   /** A target for another model of the same provider, with the `price` that the controller states for that model. */

@@ -1,7 +1,6 @@
 // Records what a call has used. Prompts, keys and the names that clients choose are never recorded.
 
 import { usageCell, usageCells, usageHistograms, type UsageRow } from '#proxy/common/contract/reports/ai-usage.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { observe } from '#proxy/common/process/metrics/cell-histogram.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { noteOperation } from '#proxy/pipeline/record-slots.ts';
@@ -27,7 +26,7 @@ export function createRecorder(spec: AiGatewaySpec, scope: FilterScope): UsageRe
   const cellsOf = (call: FinishedCall, target: Target | undefined, error: string): number[] => {
     const { consumer, api, model } = call;
     const key = `${consumer} ${api.name} ${error} ${target?.provider.spec.name} ${model?.name}\n${target?.model}`;
-    return getOrInsert(rows, key, () => newRow(spec.controller, { ...call, error }, target)).cells;
+    return rows.getOrInsertComputed(key, () => newRow(spec.controller, { ...call, error }, target)).cells;
   };
   return (call) => {
     const { ctx, model, attempt, charges, error } = call;

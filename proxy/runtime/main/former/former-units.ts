@@ -8,7 +8,6 @@ import type { Rejection, UnitChange, WireUnit } from '#proxy/common/contract/mes
 import { measureUnit } from '#proxy/common/contract/units/hash.ts';
 import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import type { UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
 import { isRejection, readUnit } from '#proxy/runtime/worker/read-unit.ts';
@@ -140,7 +139,7 @@ export class FormerUnits {
     const unpacked = new Map<string, WireUnit | undefined>();
     if (touched.length > maxSingleReads) for (const unit of accepted.values()) unpacked.set(unit.name, unit);
     const findRunning = (name: string): AnyUnit | undefined => {
-      const unit = getOrInsert(unpacked, name, () => accepted.get(name));
+      const unit = unpacked.getOrInsertComputed(name, () => accepted.get(name));
       return unit && asUnit(unit);
     };
     const find = (name: string): AnyUnit | undefined =>

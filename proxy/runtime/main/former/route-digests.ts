@@ -3,7 +3,6 @@
 // and Consumers.
 
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { pick } from '#proxy/common/primitives/mapping.ts';
 import { pipelinesOf } from '#proxy/common/contract/units/route-plan.ts';
@@ -49,7 +48,7 @@ export class RouteDigests {
 
   private ofUnit(name: string | null): string {
     if (name === null || this.options.rejected.has(name)) return name ?? '';
-    return getOrInsert(this.digests, name, () => digest(this.essenceOf(this.options.find(name))));
+    return this.digests.getOrInsertComputed(name, () => digest(this.essenceOf(this.options.find(name))));
   }
 
   private essenceOf(unit: AnyUnit | undefined): unknown {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import { SeriesPages, slotsPerPage } from '#proxy/common/process/metrics/series.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
@@ -46,7 +45,7 @@ function createProxy(cap = 1000, withNginx = false) {
       { thread = 0, prefix = '/', status = 200, sent = 200, error = null as ProxyErrorCode | null } = {},
     ): void {
       const content = { hosts: [], ipFilter: null, paths: [openPath] };
-      const path = getOrInsert(paths, `${name} ${prefix}`, () => {
+      const path = paths.getOrInsertComputed(`${name} ${prefix}`, () => {
         const [compiled] = compileRule<never>(name, content, () => expect.unreachable()).paths;
         return compiled === undefined ? null : { ...compiled, prefix };
       });

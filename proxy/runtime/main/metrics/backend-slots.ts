@@ -1,7 +1,6 @@
 // Assigns slots to the series of backends when data threads ask for them (proxy/telemetry/metrics/backend-series.ts),
 // and frees the slots again. The counters of one backend of a route never decrease while any of its series is in use.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { CustomFamily, SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
@@ -171,14 +170,14 @@ export class BackendSlots {
       backend_port: backend.port,
       canary: String(backend.isCanary),
     });
-    const { groups } = getOrInsert(this.backends, labels, (): Backend => ({
+    const { groups } = this.backends.getOrInsertComputed(labels, (): Backend => ({
       labels,
       groups: new Map(),
       ended: new Map(),
     }));
     const routeKey = keyOf(route, nginx?.host);
     const now = this.deps.now();
-    return getOrInsert(groups, `${routeKey} ${nginx?.path ?? ''}`, () => ({
+    return groups.getOrInsertComputed(`${routeKey} ${nginx?.path ?? ''}`, () => ({
       routeKey,
       series: [],
       names: new Set<string>(),

@@ -2,7 +2,6 @@
 // the built-in checks of Flagger keep working. The request metrics are rendered from the same series as
 // `easegress_backend_*`.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { formatCells, countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { familyHead, type Format, labelText } from '#proxy/common/process/metrics/exposition.ts';
@@ -71,7 +70,7 @@ function* requestsText(backends: BackendSlots, controller: string, format: Forma
       if (nginx === undefined || countOf(requestSeconds, summed([each])) === 0) continue;
       const canary = backend.isCanary ? `${route.namespace}-${backend.name}-${backend.port}` : '';
       const labels = labelText({ namespace: route.namespace, ingress: route.name, ...nginx, canary, status });
-      getOrInsert(byLabels, `${controller},${labels}`, () => []).push(each);
+      byLabels.getOrInsertComputed(`${controller},${labels}`, () => []).push(each);
     }
     yield '';
   }
@@ -93,7 +92,7 @@ function expiries(runtime: Runtime): Iterable<Sample> {
     const { namespace, name: secret } = parseCertificate(unit);
     for (const host of runtime.units.certificateNames.get(unit) ?? []) {
       const labels = { namespace, class: controllerClass, host, secret_name: secret };
-      getOrInsert(samples, labelText(labels), (): Sample => [labels, Math.floor(notAfter / 1000)]);
+      samples.getOrInsertComputed(labelText(labels), (): Sample => [labels, Math.floor(notAfter / 1000)]);
     }
   }
   return samples.values();

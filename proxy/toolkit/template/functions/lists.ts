@@ -1,6 +1,5 @@
 // Sprig functions for lists. None of them modifies its arguments.
 
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { parseDecimal } from '#proxy/common/primitives/decimal.ts';
 import { Fault, TypeFault } from '../errors.ts';
 import { spend, spendText } from '../limits.ts';
@@ -115,7 +114,7 @@ function includes(list: readonly unknown[], wanted: unknown): boolean {
 function unique(list: unknown): unknown[] {
   const found = new Map<string, unknown[]>();
   return itemsOf(list).filter((item) => {
-    const similar = getOrInsert(found, outlineOf(item), () => []);
+    const similar = found.getOrInsertComputed(outlineOf(item), () => []);
     return !similar.some((other) => isDeepEqual(item, other)) && similar.push(item) > 0;
   });
 }

@@ -10,7 +10,6 @@ import { idleLimits, pipelineKeepsPath, type Use } from '#operator/compile/route
 import type { Passed } from '#operator/compile/routes/rewritten-paths.ts';
 import { missingGroups, type RoutePattern } from '#operator/compile/routes/group-warnings.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { BackendReference } from './backends.ts';
 
 const anything: Passed = { path: '', pathPrefix: '', pathRegexp: '', rewriteTarget: '', methods: [] };
@@ -24,7 +23,7 @@ export function limitWarnings(read: Reader, rules: readonly HttpRule[], object: 
     const { group, kind, name } = ref;
     const namespace = ref.namespace ?? object.namespace;
     if (group !== pipelineKind.group || kind !== pipelineKind.kind || namespace !== object.namespace) return [anything];
-    getOrInsert(uses, name, (): Use => ({ at: `${at}.name`, paths: [] })).paths.push(...paths);
+    uses.getOrInsertComputed(name, (): Use => ({ at: `${at}.name`, paths: [] })).paths.push(...paths);
     found.push(...missingGroups(read, { kind, name }, patterns, { object, path: `${at}.name` }));
     return pipelineKeepsPath(read, namespace, name) ? paths : [anything];
   };
