@@ -218,13 +218,13 @@ describe('an unusable directory', () => {
   });
 
   it.each([
-    [13, 503, ['the directory responds with code 13: it requires TLS; remove `skipTLS`']],
-    [80, 503, ['the directory responds with code 80: see its log']],
+    [13, 503, [/^the directory responds with code 13 \(.+\): it requires TLS; remove `skipTLS`$/]],
+    [80, 503, [/^the directory responds with code 80 \(.+\): see its log$/]],
     [19, 401, []],
     [48, 401, []],
     [50, 401, []],
-    [51, 503, ['the directory responds with code 51: it is busy']],
-    [53, 401, ['the directory responds with code 53: it refuses the login; the account may be disabled']],
+    [51, 503, [/^the directory responds with code 51 \(.+\): it is busy$/]],
+    [53, 401, [/^the directory responds with code 53 \(.+\): it refuses the login; the account may be disabled$/]],
   ])('turns result code %i into status %i', async (code, status, warnings) => {
     await using server = createServer((socket) => {
       socket.on('error', () => socket.destroy());
@@ -235,7 +235,8 @@ describe('an unusable directory', () => {
     });
     await listen(server);
     const gateway = new Gateway({ host: '127.0.0.1', port: (server.address() as AddressInfo).port, skipTLS: true });
-    expect([await gateway.logIn('a', 'b'), gateway.warnings]).toEqual([status, warnings]);
+    expect(await gateway.logIn('a', 'b')).toBe(status);
+    expect(gateway.warnings).toEqual(warnings.map((warning) => expect.stringMatching(warning)));
   });
 
   it('times out', async () => {

@@ -106,7 +106,9 @@ export class LdapDirectory {
       if (!useSSL && !skipTLS) await client.startTLS();
       return await use(client, tcp);
     } catch (error) {
-      throw isLate ? new Error(`no answer within ${timeoutMs / 1000} s`, { cause: error }) : error;
+      if (isLate) throw new Error(`no answer within ${timeoutMs / 1000} s`, { cause: error });
+      // If the TCP connection below TLS fails, the client only reports that it has closed.
+      throw resultCode(error) === null ? (tcp.errored ?? error) : error;
     } finally {
       clearTimeout(deadline);
       await client?.unbind().catch(() => undefined);

@@ -1,4 +1,4 @@
-// Interprets failed LDAP logins. `ldapts` reports result codes (RFC 4511 4.1.9) as little more than `Code: 0xd`.
+// Interprets failed LDAP logins. `ldapts` describes result codes (RFC 4511 4.1.9), but names no remedy.
 
 import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
 
@@ -53,7 +53,7 @@ export function baseProblem(error: unknown): string | null {
 export function explainedLdap(error: unknown, step: 'login' | 'search' = 'login'): unknown {
   const code = resultCode(error);
   if (code === null || !(error instanceof Error)) return explained(error, undefined, 'set `rootCertBase64` to its CA');
-  // Active Directory ends its messages with NUL.
+  // The message is the directory's, or else the library's description of the code. Active Directory ends it with NUL.
   const detail = error.message.replace(/[\s\p{Cc}]*Code: 0x\w+$/u, '');
   const meaning = (step === 'search' ? searchMeanings[code] : undefined) ?? meanings[code] ?? 'see its log';
   return new Error(`the directory responds with code ${code}${detail === '' ? '' : ` (${detail})`}: ${meaning}`, {
