@@ -1,7 +1,7 @@
 // The path lies below Coraza's, so that these files may import its internal packages.
 module github.com/corazawaf/coraza/v3/easegress
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/corazawaf/coraza-coreruleset/v4 v4.25.0
