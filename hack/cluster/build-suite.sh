@@ -2,7 +2,7 @@
 # Sourced by the scripts that build a conformance suite.
 #
 # build_suite NAME COMMAND: runs `COMMAND FOLDER` unless the suite is in the cache, and prints its folder there. That folder
-# is named after go.sum in the current directory, which fixes every source. A script may set `toolchain` to a GOTOOLCHAIN.
+# is named after go.sum in the current directory, which fixes every source.
 
 # Without inlining the compiler needs less time.
 # shellcheck disable=SC2034 -- for COMMAND
@@ -15,7 +15,7 @@ build_suite() {
   exec 9>"$cache/lock"
   flock 9
   if ! [ -d "$suite" ]; then
-    export CGO_ENABLED=0 GOFLAGS=-trimpath GOTOOLCHAIN=${toolchain:-local}
+    export CGO_ENABLED=0 GOFLAGS=-trimpath GOTOOLCHAIN=local
     rm -rf "$cache/new" && mkdir "$cache/new"
     "$2" "$cache/new" >&2
     # Moved into place whole, so that an interrupted build leaves nothing that looks complete.

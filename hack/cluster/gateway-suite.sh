@@ -6,8 +6,6 @@ set -euo pipefail
 . "$(dirname "$0")/build-suite.sh"
 cd "$(dirname "$0")/tools/gateway-suite"
 
-# The suite needs Go 1.27. An older Go downloads that release as a module.
-toolchain=auto
 module=sigs.k8s.io/gateway-api
 build() {
   nice go test -c -vet=off "${flags[@]}" -o "$1/conformance" "$module/conformance"

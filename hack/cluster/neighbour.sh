@@ -39,8 +39,6 @@ flagger() {
 }
 
 controllers() {
-  # These modules need a newer Go, which Go downloads as a module.
-  export GOTOOLCHAIN=auto
   nice go build "${flags[@]}" -o "$1/" github.com/fluxcd/helm-controller ./external-dns
   local sources
   sources=github.com/fluxcd/source-controller@$(go list -m -f '{{.Version}}' github.com/fluxcd/source-controller/api)
@@ -50,7 +48,6 @@ controllers() {
 }
 
 argo-cd() {
-  export GOTOOLCHAIN=auto
   nice go build "${flags[@]}" -o "$1/argo-cd" .
   mkdir "$1/crds"
   local sources

@@ -22,7 +22,7 @@ for package in caddy=2.11.2 traefik=3.7.1; do
   [ -x "$prefix/bin/${package%=*}" ] || micromamba create -y -q -p "$prefix" -c conda-forge --no-deps "$package" >&2
 done
 
-litellm="$root/litellm-1.108.22"
+litellm="$root/litellm-1.116.0"
 if [ ! -e "$litellm/complete" ]; then
   python3 -m venv --without-pip "$litellm"
   pip --python "$litellm/bin/python" install -q --disable-pip-version-check --no-compile "litellm[proxy]==${litellm##*-}" >&2

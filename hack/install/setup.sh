@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Prepares a bare Debian 12 for `.ci/run`, as root: Debian's packages, and micromamba, Go and npm from conda-forge, which
+# Prepares a bare Debian 12 for `.ci/run`, as root: Debian's packages, micromamba, and Go, Java, Node and Python, which
 # are linked into /usr/local/bin. The tests install everything else themselves. Safe to run again.
 set -euo pipefail
 . "$(dirname "$0")/apt.sh"
 grep -qx VERSION_CODENAME=bookworm /etc/os-release && [ "$(id -u)" -eq 0 ] ||
   { echo 'setup.sh: this needs Debian 12 and root; elsewhere, use the container debian:12' >&2 && exit 1; }
 
-apt_install --no-install-recommends build-essential bzip2 ca-certificates curl default-jdk-headless git iproute2 jq \
-  libatomic1 maven netbase openssl procps python3-pip python3-venv unzip xz-utils
+apt_install --no-install-recommends build-essential bzip2 ca-certificates curl git iproute2 jq libatomic1 netbase \
+  openssl procps unzip xz-utils
 
 if ! command -v micromamba >/dev/null; then
   platform=linux-$(uname -m | sed s/x86_64/64/)
@@ -31,5 +31,12 @@ provide() {
   [ -d "$prefix/bin" ] || micromamba create -y -q -p "$prefix" -c conda-forge "$1"
   for program in "${@:2}"; do ln -sf "$prefix/bin/$program" /usr/local/bin/; done
 }
-go version 2>/dev/null | grep -qE 'go1\.(2[6-9]|[3-9][0-9])' || provide go-nocgo=1.26 go
-command -v npm >/dev/null || provide nodejs=24 node npm npx
+if ! go version 2>/dev/null | grep -qE 'go1\.(2[7-9]|[3-9][0-9])'; then
+  # Any recent Go can download another release as a module.
+  provide go-nocgo go
+  ln -sf "$(GOMODCACHE=/opt/easegress/go GOTOOLCHAIN=go1.27.5 /usr/local/bin/go env GOROOT)/bin/go" /usr/local/bin/
+fi
+javac -version 2>/dev/null | grep -qE 'javac (2[5-9]|[3-9][0-9])' || provide openjdk=25 java javac
+command -v mvn >/dev/null || provide maven mvn
+node -v 2>/dev/null | grep -qE '^v(2[6-9]|[3-9][0-9])' || provide nodejs=26 node npm npx
+python3 -V 2>/dev/null | grep -qE ' 3\.(1[5-9]|[2-9][0-9])' || provide python=3.15 python3 pip

@@ -8,8 +8,8 @@ set -euo pipefail
 root="${EASEGRESS_CACHE:-$HOME/.cache/easegress}"
 case "${1:-}" in
   python)
-    packages=(fastapi==0.163.2 uvicorn==0.54.0 python-multipart==0.0.34 email-validator==2.4.0 'django==5.2.*'
-      djangorestframework==3.18.3 drf-spectacular==0.30.0 django-filter==26.2 openapi-python-client==0.29.1)
+    packages=(fastapi==0.171.0 uvicorn==0.59.1 python-multipart==0.0.38 email-validator==2.4.0 django==6.1.4
+      djangorestframework==3.18.4 drf-spectacular==0.30.0 django-filter==26.2 openapi-python-client==0.29.1)
     cache="$root/api-frameworks-$(echo "${packages[*]}" | cksum | cut -d ' ' -f 1)"
     if ! [ -e "$cache/complete" ]; then
       python3 -m venv "$cache"

@@ -7,8 +7,7 @@ version=3.6.7
 lua_version=1.1.2
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/argo-cd-$version"
 if ! [ -x "$cache/glua" ]; then
-  # Argo CD's module needs Go 1.27. An older Go downloads that release as a module.
-  module=$(cd / && GOTOOLCHAIN=go1.27.0+auto go mod download -json "github.com/argoproj/argo-cd/v3@v$version" |
+  module=$(cd / && go mod download -json "github.com/argoproj/argo-cd/v3@v$version" |
     sed -n 's/^\t"Dir": "\(.*\)",$/\1/p')
   mkdir -p "$cache/checks"
   cp -R --no-preserve=mode "$module/resource_customizations/gateway.networking.k8s.io/." "$cache/checks"

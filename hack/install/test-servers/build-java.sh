@@ -15,7 +15,7 @@ if ! [ -e "$cache/complete" ]; then
   cp "$(dirname "$file")/pom.xml" "$cache/pom.xml"
   MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC" \
     mvn -q -B -f "$cache/pom.xml" "$@" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/jars" >&2
-  javac -J-XX:TieredStopAtLevel=1 -proc:none -parameters -cp "$cache/jars/*" -d "$cache/classes" "$file" >&2
+  javac -J-XX:TieredStopAtLevel=1 --release 25 -proc:none -parameters -cp "$cache/jars/*" -d "$cache/classes" "$file" >&2
   touch "$cache/complete"
 fi
 echo "$cache/classes:$cache/jars/*"

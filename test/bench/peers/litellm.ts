@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { installed } from './peer.ts';
 
-export const litellmVersion = '1.108.22';
+export const litellmVersion = '1.116.0';
 
 const tables = ['MODEL_COST_MAP', 'ANTHROPIC_BETA_HEADERS', 'AUTOROUTER_PRESETS', 'BLOG_POSTS', 'POLICY_TEMPLATES'];
 

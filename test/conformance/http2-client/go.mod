@@ -1,3 +1,3 @@
 module easegress/http2-origin
 
-go 1.24
+go 1.27.0

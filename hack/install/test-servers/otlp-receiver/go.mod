@@ -1,6 +1,6 @@
 module otlp-receiver
 
-go 1.26.8
+go 1.27.0
 
 require (
 	go.opentelemetry.io/collector/component/componenttest v0.167.0

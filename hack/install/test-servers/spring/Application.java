@@ -11,7 +11,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.RestController;
-import org.springframework.web.client.RestTemplate;
+import org.springframework.web.client.RestClient;
 
 /** An ordinary Spring Cloud application. It knows nothing of the mesh; the class path decides on its registry client. */
 @SpringBootApplication
@@ -22,13 +22,13 @@ public class Application {
 
   @Bean
   @LoadBalanced
-  RestTemplate restTemplate() {
-    return new RestTemplate();
+  RestClient.Builder restClient() {
+    return RestClient.builder();
   }
 
   @RestController
   static class Routes {
-    @Autowired RestTemplate rest;
+    @Autowired RestClient.Builder rest;
     @Autowired DiscoveryClient discovery;
     @Value("${spring.application.name}") String name;
 
@@ -39,7 +39,7 @@ public class Application {
 
     @GetMapping("/call/{service}")
     String call(@PathVariable("service") String service) {
-      return name + " called " + rest.getForObject("http://" + service + "/name", String.class);
+      return name + " called " + rest.build().get().uri("http://" + service + "/name").retrieve().body(String.class);
     }
 
     @GetMapping("/services")

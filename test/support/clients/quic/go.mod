@@ -1,6 +1,6 @@
 module quic
 
-go 1.26.0
+go 1.27.0
 
 require github.com/quic-go/quic-go v0.67.0
 

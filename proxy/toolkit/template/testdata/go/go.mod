@@ -1,6 +1,6 @@
 module templates
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/go-task/slim-sprig v2.20.0+incompatible
