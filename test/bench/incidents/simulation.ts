@@ -51,9 +51,24 @@ const maxPauseSeconds = 1;
 const firewall = `table ip incidents {
   set silent { type ipv4_addr; }
   chain input { type filter hook input priority 0; ip daddr @silent drop; ip saddr @silent drop; }
-}`;
+}
+flush set ip incidents silent`;
 
+class TooBusy extends Error {}
+
+/** If the machine cannot keep the rate of requests, the trials begin again in two halves, one after the other. */
 export async function simulate(trials: readonly Trial[]): Promise<Outcome[]> {
+  try {
+    return await simulateAtOnce(trials);
+  } catch (error) {
+    if (!(error instanceof TooBusy) || trials.length === 1) throw error;
+    console.error(`${error.message}, so ${trials.length} trials begin again in two halves`);
+    const half = Math.ceil(trials.length / 2);
+    return [...(await simulate(trials.slice(0, half))), ...(await simulate(trials.slice(half)))];
+  }
+}
+
+async function simulateAtOnce(trials: readonly Trial[]): Promise<Outcome[]> {
   if (process.env['EASEGRESS_POD_ADDRESSES'] === undefined)
     throw new Error('run this through hack/cluster/pod-network.sh, because it changes the firewall');
   execFileSync('nft', [firewall]);
@@ -121,7 +136,7 @@ async function play(lanes: readonly Lane[], elapsed: () => number): Promise<void
         for (; load.dueAt < Math.min(now, load.endsAt); load.dueAt += 1 / load.rate) void send(load, failures);
     }
     await sleep(25);
-    if (elapsed() - now > maxPauseSeconds) throw new Error('the machine is too busy to keep the rate of requests');
+    if (elapsed() - now > maxPauseSeconds) throw new TooBusy('the machine is too busy to keep the rate of requests');
   }
   await until('all requests have ended', () => running === 0);
 }
