@@ -12,7 +12,7 @@ fi
 if ! [ -e "$cache/model.gguf" ]; then
   tmp=$(mktemp -d -p "$cache")
   trap 'rm -rf "$tmp"' EXIT
-  export PYTHONPATH="$tmp/python" HF_HUB_DISABLE_TELEMETRY=1
+  export PYTHONPATH="$tmp/python" HF_HUB_DISABLE_TELEMETRY=1 HF_HUB_ETAG_TIMEOUT=600
   python3 -m pip install -q --disable-pip-version-check --no-compile --target "$PYTHONPATH" \
     gguf==0.19.0 huggingface_hub==2.10.0 numpy==2.6.0 >&2
   python3 "$(dirname "$0")/llama-model.py" "$tmp/download" "$tmp/model.gguf" >&2
