@@ -30,8 +30,8 @@ export function upgradeSwagger(document: Mapping): unknown {
         .map((one) => resolved(root, one));
       const body = resolved(root, mappingOf(parameters.findLast((one) => one['in'] === 'body')?.['schema']));
       const isFile = body['format'] === 'binary' || body['type'] === 'file';
-      // The library reads an empty list as a body that may be anything. That is right for a file, but would skip a schema.
-      if (declared.length === 0) Object.assign(operation, { consumes: isFile ? [] : ['application/json'] });
+      // Without declared types, the library assumes JSON, but a file may have any type.
+      if (declared.length === 0 && isFile) Object.assign(operation, { consumes: ['*/*'] });
       return parameters.some((one) => one['in'] === 'formData') ? [{ path, method, declared }] : [];
     }),
   );

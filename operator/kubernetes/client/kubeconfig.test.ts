@@ -237,28 +237,22 @@ describe('an auth-provider', () => {
   const tokenOf = async (name: string, fields: Fields): Promise<string> =>
     (await (await open(await config({ 'auth-provider': { name, config: fields } }))).access()).token;
 
-  it('provides the stored token of oidc, gcp and azure', async () => {
+  it('provides the stored token of oidc', async () => {
     expect(await tokenOf('oidc', { 'id-token': jwt(4e9) })).toBe(jwt(4e9));
-    expect(await tokenOf('gcp', { 'access-token': 'g' })).toBe('g');
-    expect(await tokenOf('azure', { 'access-token': 'a' })).toBe('a');
   });
 
-  it('runs the command of gcp when the token has expired', async () => {
-    const command = await file(
-      'gcloud',
-      `#!/bin/sh\necho '{"c":{"token":"new","expiry":"2099-01-01T00:00:00Z"}}'`,
-      0o700,
-    );
-    const fields = { 'access-token': 'old', expiry: '2001-01-01T00:00:00Z', 'cmd-path': command };
-    expect(await tokenOf('gcp', { ...fields, 'token-key': '{.c.token}', 'expiry-key': '{.c.expiry}' })).toBe('new');
-  });
-
+  const expired = {
+    'id-token': jwt(1),
+    'refresh-token': 'r',
+    'client-id': 'c',
+    'idp-issuer-url': 'https://127.0.0.1:1',
+  };
   it.each([
-    ['oidc', { 'id-token': jwt(1), 'refresh-token': 'r', 'client-id': 'c', 'idp-issuer-url': 'https://127.0.0.1:1' }],
-    ['gcp', {}],
-    ['openstack', {}],
-  ])('%s without a valid token is an error instead of an anonymous request', async (name, fields) => {
-    await expect(tokenOf(name, fields)).rejects.toThrow(`auth-provider "${name}" has no valid token; run a kubectl`);
+    ['oidc', expired, 'run a kubectl'],
+    ['gcp', { 'access-token': 'g' }, 'switch to the exec plugin'],
+    ['openstack', {}, 'switch to the exec plugin'],
+  ])('%s without a usable token is an error instead of an anonymous request', async (name, fields, remedy) => {
+    await expect(tokenOf(name, fields)).rejects.toThrow(`auth-provider "${name}" has no valid token; ${remedy}`);
   });
 
   it('is refused in a Pod', async () => {

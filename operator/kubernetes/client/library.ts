@@ -10,7 +10,7 @@ import { type Cluster, KubeConfig } from '@kubernetes/client-node';
 import { type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { ClusterError } from './cluster.ts';
 
-/** Returns a function for the current token of an `auth-provider`. */
+/** Returns a function for the current token of an `auth-provider`. Like kubectl, the library only has `oidc`. */
 export function providerToken(provider: Mapping): () => Promise<string> {
   const name = textOf(provider['name']);
   // The library does not write the kubeconfig, so a refresh would use up the token that kubectl needs.
@@ -18,11 +18,12 @@ export function providerToken(provider: Mapping): () => Promise<string> {
   const kubeconfig = configOf({}, { name, config });
   return async () => {
     const options: RequestOptions = {};
-    // The error is dropped, because it may quote a credential from the output of the provider's command.
+    // The error is dropped, because it may quote a credential.
     await kubeconfig.applyToHTTPSOptions(options).catch(() => undefined);
     const token = textOf(mappingOf(options.headers)['Authorization']).slice('Bearer '.length);
     if (token !== '' && token !== 'undefined') return token;
-    const remedy = 'run a kubectl command, which renews the token, or switch to the exec plugin of your provider';
+    const renew = name === 'oidc' ? 'run a kubectl command, which renews the token, or ' : '';
+    const remedy = `${renew}switch to the exec plugin of your provider`;
     throw new ClusterError(`the kubeconfig's auth-provider ${JSON.stringify(name)} has no valid token; ${remedy}`);
   };
 }
