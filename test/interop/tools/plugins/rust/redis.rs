@@ -1,7 +1,7 @@
 // Imports a function that only Higress has.
 
 #[link(wasm_import_module = "env")]
-extern "C" {
+unsafe extern "C" {
     fn proxy_redis_init(name: u32) -> u32;
 }
 
