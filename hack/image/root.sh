@@ -17,9 +17,12 @@ printf '#!/usr/bin/node\nimport("/usr/lib/easegress/easegress.js");\n' >"$root/u
 chmod 0755 "$root/usr/bin/easegress"
 
 libraries=$(ldd "$node" | grep -oE '/[^ ]+')
+# The image has no ld.so.cache, so its loader only searches the standard folders. The C library is in one of them.
+standard=$(dirname "$(grep -F /libc.so <<<"$libraries")")
 for library in $libraries; do
-  mkdir -p "$root/$(dirname "$library")"
-  cp -L "$library" "$root/$library"
+  case $library in */ld-*) folder=$(dirname "$library") ;; *) folder=$standard ;; esac
+  mkdir -p "$root/$folder"
+  cp -L "$library" "$root/$folder/"
 done
 
 echo 'easegress:x:65532:65532::/var/lib/easegress:/sbin/nologin' >"$root/etc/passwd"
@@ -29,7 +32,8 @@ chown -R 65532:65532 "$root/var/lib/easegress" 2>/dev/null || [ "$(id -u)" -ne 0
 
 # The package of each library, according to dpkg, which treats /lib and /usr/lib as different paths.
 packages=$(for library in $libraries; do
-  dpkg-query -S "$library" 2>/dev/null || dpkg-query -S "$(readlink -f "$library")" 2>/dev/null || true
+  dpkg-query -S "$library" 2>/dev/null || dpkg-query -S "$(readlink -f "$library")" 2>/dev/null ||
+    echo "root.sh: dpkg does not know $library, so the image lacks its license" >&2
 done | sed -n 's/^\([^ ]*\): .*/\1/p' | sort -u)
 
 # Scanners find the distribution and its packages in the same files as in distroless images.
@@ -44,7 +48,6 @@ for package in $packages; do
     [ ! -f "$file" ] || cp -L --parents "$file" "$root"
   done
 done
-[ -n "$packages" ] || echo 'root.sh: dpkg does not know the system libraries, so the image lacks their licenses' >&2
 cp "$(bash "$here/node-license.sh" "$node")" "$root/usr/share/doc/node/LICENSE"
 cp "$here/../../LICENSE" "$dist/LICENSES.txt" "$root/usr/share/easegress/"
 # Not all scanners read the SBOM, but they recognise a bundled package by its package.json.

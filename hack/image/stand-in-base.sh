@@ -13,7 +13,7 @@ cp "$node" "$root/usr/bin/node"
 for name in sh bash env ldd grep cp mkdir chmod chown id dirname readlink sed sort dpkg-query uname sha256sum; do cp -L "/usr/bin/$name" "$root/usr/bin/"; done
 { ldd "$root"/usr/bin/* 2>/dev/null || true; } | grep -oE '[[:space:]]/[^ ]+' | sort -u | xargs cp -L --parents -t "$root"
 cp -r /var/lib/dpkg/{status,info} "$root/var/lib/dpkg/"
-cp -L --parents /etc/{os-release,debian_version} /usr/share/{common-licenses/*,doc/lib{c6,gcc-s1,stdc++6,atomic1}/copyright} "$root"
+cp -L --parents /etc/{os-release,debian_version,ld.so.cache} /usr/share/{common-licenses/*,doc/lib{c6,gcc-s1,stdc++6,atomic1}/copyright} "$root"
 cp "$(hack/image/node-license.sh "$node")" "$root/usr/LICENSE"
 cp -r "$(dirname "$(readlink -f "$(command -v npm)")")/.." "$root/usr/lib/npm"
 ln -s ../lib/npm/bin/npm-cli.js "$root/usr/bin/npm"
