@@ -42,7 +42,8 @@ describe('the handshake', () => {
     expect((await visit(server, { name: 'B.test' })).names).toEqual(['b.test']);
     server.put('a', authority.server('a.test', 'new.test'), 'a.test');
     expect((await visit(server)).names).toEqual(['a.test', 'new.test']);
-    await visit(server, { name: 'c.test' });
+    // With a key share for X25519, the client needs no second hello, which would choose the certificate again.
+    await visit(server, { name: 'c.test', curves: [0x1d] });
     expect(server.defaulted).toEqual(['c.test self-made']);
   });
 
