@@ -67,6 +67,16 @@ export const bundledGrpc: Plugin = {
   },
 };
 
+/** Kafka's client loads a cache with its own `require`, which esbuild does not follow. */
+export const bundledKafka: Plugin = {
+  name: 'bundled-kafka',
+  setup(bundler) {
+    bundler.onLoad({ filter: /@platformatic\/kafka\/.*\/murmur2\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, 'utf8')).replace('const require = createRequire(import.meta.url);', ''),
+    }));
+  },
+};
+
 export const bundlerPlace = 'node_modules/esbuild-wasm';
 
 /** esbuild-wasm starts a script of its own package, so it stays outside the bundle, and bundle.ts copies it beside the chunks. */

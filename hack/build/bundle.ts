@@ -28,6 +28,7 @@ import { buildLibrary } from '#operator/commands/new/library-build.ts';
 import { manifestSchemaText } from '#operator/commands/schema.ts';
 import {
   bundledGrpc,
+  bundledKafka,
   bundlerPlace,
   copiedBundler,
   lazyEntries,
@@ -86,7 +87,7 @@ const options = {
   // The default form reads a file beside its source.
   alias: { '@platformatic/wasm-utils': '@platformatic/wasm-utils/bundled' },
   banner: { js: requireBanner },
-  plugins: [usedBuiltins, usedZod, bundledGrpc, copiedBundler, lazyLibraries],
+  plugins: [usedBuiltins, usedZod, bundledGrpc, bundledKafka, copiedBundler, lazyLibraries],
   logLevel: 'warning',
   metafile: true,
 } satisfies BuildOptions;

@@ -4,6 +4,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import * as library from '@platformatic/kafka';
+import * as apis from '@platformatic/kafka/apis';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { whenMoved } from '#proxy/common/process/dns/moved-names.ts';
 import type { Failure } from './brokers.ts';
@@ -15,9 +16,9 @@ type Versions = readonly { readonly name: string; readonly minVersion: number; r
 
 /** All versions of a call have the same arguments and results. */
 interface Apis {
-  readonly Metadata: typeof library.metadataV12.api;
-  readonly InitProducerId: typeof library.initProducerIdV4.api;
-  readonly Produce: typeof library.produceV11.api;
+  readonly Metadata: typeof apis.metadataV12.api;
+  readonly InitProducerId: typeof apis.initProducerIdV4.api;
+  readonly Produce: typeof apis.produceV11.api;
 }
 
 const connectMs = 3000;
@@ -59,7 +60,7 @@ export class Connections implements Disposable {
     const { minVersion = 0, maxVersion = -1 } = (await versions).find((api) => api.name === name) ?? {};
     for (let version = maxVersion; version >= minVersion; version--) {
       const exported = `${name.charAt(0).toLowerCase()}${name.slice(1)}V${version}`;
-      const found = Reflect.get(library, exported) as { readonly api: Apis[Name] } | undefined;
+      const found = Reflect.get(apis, exported) as { readonly api: Apis[Name] } | undefined;
       if (found !== undefined) return [connection, found.api.async];
     }
     throw new library.UnsupportedApiError(`the broker supports no known version of ${name}`);
@@ -89,9 +90,9 @@ export function failureOf(error: unknown): Failure {
 async function versionsOf(connection: Connection): Promise<Versions> {
   const software = [library.clientSoftwareName, library.clientSoftwareVersion] as const;
   try {
-    const { apiKeys } = await library.apiVersionsV3.api.async(connection, ...software).catch((error: unknown) => {
+    const { apiKeys } = await apis.apiVersionsV3.api.async(connection, ...software).catch((error: unknown) => {
       if (library.findErrorBy(error as Error, 'apiId', 'UNSUPPORTED_VERSION') === null) throw error;
-      return library.apiVersionsV1.api.async(connection, ...software);
+      return apis.apiVersionsV1.api.async(connection, ...software);
     });
     return apiKeys;
   } catch (error) {
