@@ -19,6 +19,7 @@ import java.util.UUID;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.data.domain.Pageable;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.*;
 import org.springframework.web.multipart.MultipartFile;
@@ -74,8 +75,8 @@ public class DocumentedApi {
 
     @DeleteMapping("/visits/{id}")
     @SecurityRequirement(name = "token")
-    void cancelVisit(@PathVariable UUID id, @RequestHeader Map<String, String> headers) {
-      if (!"Bearer key-of-acme".equals(headers.get("authorization"))) throw new ResponseStatusException(HttpStatus.UNAUTHORIZED);
+    void cancelVisit(@PathVariable UUID id, @RequestHeader HttpHeaders headers) {
+      if (!"Bearer key-of-acme".equals(headers.getFirst("Authorization"))) throw new ResponseStatusException(HttpStatus.UNAUTHORIZED);
     }
 
     @PostMapping(value = "/photos", consumes = "multipart/form-data")
