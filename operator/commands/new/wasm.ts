@@ -4,7 +4,7 @@ import { filterManifest, jsonText } from './project.ts';
 import { bindingsText } from './wasm-bindings.ts';
 
 /** The version that the tests build this project with. */
-export const assemblyScriptVersion = '0.28.20';
+export const assemblyScriptVersion = '0.28.21';
 
 export function wasmFiles(name: string): Readonly<Record<string, string>> {
   const packageJson = {
