@@ -50,7 +50,9 @@ beforeAll(async () => {
     install('spring.sh', 'web'),
     'example.WebApplication',
   ];
-  const server = ['address=127.0.0.1', `port=${services.spring}`, 'forward-headers-strategy=framework'];
+  // An absolute redirect shows which public URL the application has learnt.
+  const settings = ['forward-headers-strategy=framework', 'tomcat.use-relative-redirects=false'];
+  const server = ['address=127.0.0.1', `port=${services.spring}`, ...settings];
   const spring = running.use(new Program('spring', 'java', [...java, ...server.map((one) => `--server.${one}`)], logs));
   await Promise.all([untilServing(django, services.django), untilServing(spring, services.spring)]);
   const sites = Object.keys(services).map((host) => ({
