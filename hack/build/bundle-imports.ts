@@ -67,12 +67,16 @@ export const bundledGrpc: Plugin = {
   },
 };
 
-/** Kafka's client loads a cache with its own `require`, which esbuild does not follow. */
 export const bundledKafka: Plugin = {
   name: 'bundled-kafka',
   setup(bundler) {
+    // This file loads a cache with its own `require`, which esbuild does not follow.
     bundler.onLoad({ filter: /@platformatic\/kafka\/.*\/murmur2\.js$/ }, async ({ path }) => ({
       contents: (await readFile(path, 'utf8')).replace('const require = createRequire(import.meta.url);', ''),
+    }));
+    // Only the library's own clients load codecs on demand. Each of their hundreds of imports would become a chunk.
+    bundler.onLoad({ filter: /@platformatic\/kafka\/.*\/apis\/loaders\.js$/ }, () => ({
+      contents: 'export const apiLoaders = {}, apiPaths = {};',
     }));
   },
 };
