@@ -12,6 +12,6 @@ it("built the firewall's module from these sources; if not, run hack/build/coraz
 
 it('embeds the rule files that the filter lists, and no path of the machine that built it', () => {
   const text = brotliDecompressSync(readFileSync(path.join(corazaFolder, 'coraza.wasm.br'))).toString('latin1');
-  expect(new Set(text.match(/(?<=rules\/@owasp_crs\/)REQUEST-[\w-]+\.conf/g))).toEqual(new Set(coreFiles));
+  expect(new Set(text.match(/(?<=rules\/@owasp_crs_lts\/)REQUEST-[\w-]+\.conf/g))).toEqual(new Set(coreFiles));
   expect(text.includes('/pkg/mod/')).toBe(false);
 });

@@ -38,7 +38,7 @@ it.each([
 
 it('names the open advisories of all pages, but neither assessed nor withdrawn ones', async () => {
   const withdrawn = { ...advisory('GHSA-gone'), withdrawn_at: '2026-01-01T00:00:00Z' };
-  const pages = [[advisory('GHSA-one'), advisory('GHSA-6jp8-c2w2-x7wr', '4.25.1'), withdrawn], [advisory('GHSA-two')]];
+  const pages = [[advisory('GHSA-one'), advisory('GHSA-f5qm-3h4p-8qhg', '4.25.1'), withdrawn], [advisory('GHSA-two')]];
   expect((await audit('4.25.0', pages)).text).toContain('lacks the fixes of GHSA-one, GHSA-two; update');
 });
 

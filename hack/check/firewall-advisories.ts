@@ -15,14 +15,13 @@ export interface BundledProject {
 
 /** The repository with the advisories, by the Go module that has the project's version. */
 const repositories: Readonly<Record<string, string>> = {
-  'github.com/corazawaf/coraza-coreruleset/v4': 'coreruleset/coreruleset',
+  'github.com/corazawaf/coraza-coreruleset/lts/v4': 'coreruleset/coreruleset',
   'github.com/corazawaf/coraza/v3': 'corazawaf/coraza',
   'github.com/corazawaf/libinjection-go': 'corazawaf/libinjection-go',
 };
 
 /** Advisories that the bundled version lacks the fix for, each with the reason why the gateway is not affected. */
 const assessed: Readonly<Record<string, string>> = {
-  'GHSA-6jp8-c2w2-x7wr': 'proxy/filters/waf/coraza/xml.go makes the rules inspect the attributes of XML',
   'GHSA-f5qm-3h4p-8qhg': 'patterns run on RE2, which does not backtrack',
 };
 

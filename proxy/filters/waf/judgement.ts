@@ -76,6 +76,8 @@ export function reportedHits(hits: readonly Hit[], target: string, withValues: b
  */
 function reportedVariable(name: string): string {
   if (name.startsWith('XML:')) return 'XML';
+  // The core rule 942130 names these variables after a part of the value that has matched.
+  if (name.startsWith('TX:942130_pair_')) return 'TX:942130_pair_*';
   const end = name.search(/[^\p{L}\p{M}\w.:/@[\]~+$-]/u);
   return end === -1 ? generalise(name) : generalise(name.slice(0, end)).replace(/\*?$/, '*');
 }

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
+	coreruleset "github.com/corazawaf/coraza-coreruleset/lts/v4"
 	"github.com/corazawaf/coraza/v3"
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 	"github.com/corazawaf/coraza/v3/internal/collections"
@@ -93,7 +93,7 @@ func (files *ruleFiles) ReadFile(name string) ([]byte, error) {
 		return nil, nil
 	}
 	text, err := fs.ReadFile(files.FS, name)
-	return []byte(withXMLAttributes.Replace(string(text))), err
+	return withXMLNamespaces(name, text), err
 }
 
 func load(name string, statements []string) (result reply) {

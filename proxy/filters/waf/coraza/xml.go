@@ -20,12 +20,14 @@ const (
 	namespacesKey = "//xmlns"
 )
 
-// Edits the text of the core rules, so that each rule that inspects the text of elements inspects attributes too. The Core
-// Rule Set 4.25.0 omits attributes (GHSA-6jp8-c2w2-x7wr). The directive `SecRuleUpdateTargetByTag` cannot do this: it would
-// also change the rules for headers and paths, which refuse harmless attributes, and it skips the later rules of a chain.
-// The rules against Java attacks already inspect attributes. Those rules get all of XML, including namespaces, because a
-// namespace can name a class for XSLT to call.
-var withXMLAttributes = strings.NewReplacer("XML:/*|XML://@*", "XML", "XML:/*", "XML:/*|XML://@*")
+// Edits a file of the core rules, so that the rules against Java attacks inspect all of XML. That includes namespaces,
+// because a namespace can name a class for XSLT to call.
+func withXMLNamespaces(file string, rules []byte) []byte {
+	if !strings.HasSuffix(file, "-ATTACK-JAVA.conf") {
+		return rules
+	}
+	return bytes.ReplaceAll(rules, []byte("XML:/*|XML://@*"), []byte("XML"))
+}
 
 // Coraza counts every text and attribute against `SecArgumentsLimit`. An ordinary SOAP message can have thousands.
 const xmlValuesPerArgument = 10

@@ -3,6 +3,7 @@
 
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { inspected, statementsOf } from '#test/support/servers/native-coraza.ts';
+import { reportedHits } from '../judgement.ts';
 import { Coraza } from './coraza.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -49,6 +50,46 @@ describe('attributes of XML (GHSA-6jp8-c2w2-x7wr)', () => {
       'passed',
       'refused',
     ]);
+  });
+});
+
+describe('the core rules', () => {
+  const json = (body: object, headers = {}) =>
+    inspected('/', { 'Content-Type': 'application/json', ...headers }, JSON.stringify(body));
+  const hitsOf = (request: Buffer, ruleSet = 'core') => coraza.inspect(ruleSet, request).verdict?.hits ?? [];
+  const otherSite = { Referer: 'https://app.example/' };
+
+  it.each([
+    ['an attack in the key of a JSON object', 932171, json({ '() { :;}; x': 'a' })],
+    ['a command in the path', 932130, inspected('/files/$(id)')],
+    ['a wildcard in an argument', 932130, inspected('/?file=/e%5Bt%5Dc/passwd')],
+    ['a session ID in a link', 943120, inspected('/?PHPSESSID=1')],
+    ['a session ID in a link from another site', 943110, inspected('/?PHPSESSID=1', otherSite)],
+  ])('find %s', (_, rule, request) => expect(hitsOf(request).map((hit) => hit.rule)).toContain(rule));
+
+  it.each([
+    ['a script of Next.js', inspected('/_next/static/chunks/app/(shop)/%5Bid%5D/page-1a2b.js')],
+    ['a numbered download', inspected('/files/report%5B1%5D.pdf')],
+    ['a session ID in JSON', json({ sessionId: '1', session_id: '1' })],
+    ['a session ID in JSON from another site', json({ sessionId: '1' }, otherSite)],
+  ])('pass %s', (_, request) => expect(hitsOf(request)).toEqual([]));
+
+  it.each([
+    ['/?note=tea%3Dtea', { rule: 942130, variable: 'ARGS:note' }],
+    ['/?note=size%20%3E%205', { rule: 942131, variable: 'ARGS:note' }],
+    ['/docs/python/install', { rule: 932236, path: '/docs/*' }],
+  ])('refuse %s at paranoia level 2, except with the exclusion %j', (target, exclusion) => {
+    const refused = [[], [exclusion]].map((exclusions) => {
+      expect(coraza.load('strict', statementsOf({ paranoiaLevel: 2, exclusions })).error).toBeUndefined();
+      return hitsOf(inspected(target), 'strict').length > 0;
+    });
+    expect(refused).toEqual([true, false]);
+  });
+
+  it('report no part of a value as the name of a variable', () => {
+    coraza.load('strict', statementsOf({ paranoiaLevel: 2 }));
+    const hits = reportedHits(hitsOf(inspected('/?password=tea%3Dtea'), 'strict'), '/', false);
+    expect(hits).toMatchObject([{ rule: 942133, variable: 'TX:942130_pair_*' }]);
   });
 });
 

@@ -39,10 +39,10 @@ export function buildRuleSet(spec: WafSpec, source: string): RuleSet {
       `SecRuleEngine ${!blocks && engine !== 'off' ? 'on' : engine}`,
       `SecRequestBodyAccess ${bodyAccess}`,
     ]),
-    ...generated([...defaultActions(custom), ...bodyParsers, coreSetup(spec)]),
+    ...generated([...defaultActions(custom), ...bodyParsers, coreSetup(spec), ...coreExclusions]),
     ...generated(spec.exclusions.map((exclusion, index) => exclusionRule(exclusion, firstGeneratedId + 100 + index))),
     ...statements.filter((statement) => !isLate(statement)),
-    ...generated(files.map((file) => `Include @owasp_crs/${file}`)),
+    ...generated(files.map((file) => `Include @owasp_crs_lts/${file}`)),
     ...statements.filter(isLate),
   ];
   return {
@@ -90,10 +90,21 @@ const bodyParsers = [
 
 function coreSetup({ paranoiaLevel, anomalyThreshold, allowedMethods }: WafSpec): string {
   const values = [
-    'crs_setup_version=4250',
+    'crs_setup_version=4253',
+    // Without this, the core rules miss attacks in the attributes of XML (GHSA-6jp8-c2w2-x7wr).
+    'crs_xml_attr_inspect=1',
     `blocking_paranoia_level=${paranoiaLevel}`,
     `inbound_anomaly_score_threshold=${anomalyThreshold}`,
     `allowed_methods=${allowedMethods.join(' ')}`,
   ];
   return `SecAction "id:${firstGeneratedId + 3},phase:1,pass,nolog,${values.map((value) => `setvar:'tx.${value}'`).join(',')}"`;
 }
+
+/** False alarms of the core rules that would break ordinary applications at the lowest paranoia level. */
+const coreExclusions = [
+  // 932130 takes brackets in a path for a shell's wildcard, as in the `[slug].js` of Next.js. A path that could hold one of
+  // the substitutions that this rule also looks for, such as `$(id)`, stays inspected.
+  `SecRule REQUEST_FILENAME "!@rx [$<>]" "id:${firstGeneratedId + 4},phase:1,pass,nolog,t:none,ctl:ruleRemoveTargetById=932130;REQUEST_FILENAME"`,
+  // The rules against session fixation would refuse a JSON body with the key `sessionId`, which no link or form can send.
+  `SecAction "id:${firstGeneratedId + 5},phase:1,pass,nolog,ctl:ruleRemoveTargetById=943110-943120;ARGS_NAMES:/^json[.]/"`,
+];
