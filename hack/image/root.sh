@@ -9,7 +9,7 @@ root=$1 node=$(readlink -f "$2") dist=$3
 
 mkdir -p "$root"/{etc,tmp,usr/{bin,lib/easegress,share/easegress}} "$root/var/lib/easegress"
 cp "$node" "$root/usr/bin/node"
-cp -r "$dist"/{*.js,*.js.map,chunks,docs} "$root/usr/lib/easegress/"
+cp -r "$dist"/{{easegress,cli,filter,function}.js,*.js.map,chunks,docs} "$root/usr/lib/easegress/"
 # The project's package.json is not copied with the bundle.
 echo '{ "type": "module" }' >"$root/usr/lib/easegress/package.json"
 # The kernel can start this without a shell.

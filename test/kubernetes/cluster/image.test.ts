@@ -50,9 +50,13 @@ describe('the image', () => {
     expect(config).toMatchObject({ os: 'linux', config: { User: '65532:65532', Entrypoint: ['/usr/bin/easegress'] } });
   });
 
-  it('is at most 210 MB, and is writable only by root', async () => {
-    expect((await stat(archive)).size).toBeLessThan(210_000_000);
-    const loose = (await files()).filter((line) => /^-.{7}w|^-.*[sS]/.test(line.slice(0, 10)));
+  it('is at most 205 MB without the system libraries, and is writable only by root', async () => {
+    const lines = await files();
+    // The libraries come from the machine that builds the image. Debian's take 5 MB, and one with debug symbols takes 24 MB.
+    const libraries = lines.filter((line) => /^-.* \.\/lib(64)?\//.test(line));
+    const libraryBytes = libraries.reduce((sum, line) => sum + Number(line.split(/ +/)[2]), 0);
+    expect((await stat(archive)).size - libraryBytes).toBeLessThan(205_000_000);
+    const loose = lines.filter((line) => /^-.{7}w|^-.*[sS]/.test(line.slice(0, 10)));
     expect(loose).toEqual([]);
   });
 
