@@ -12,7 +12,7 @@ import { settingsFrame } from './peer-settings.ts';
 let harness: Http1Harness;
 
 beforeAll(async () => {
-  harness = await startHttp1({ limits: { headerTimeout: 200, bodyTimeout: 200 }, content: { keepAliveTimeout: 500 } });
+  harness = await startHttp1();
 });
 
 afterAll(async () => {
