@@ -8,7 +8,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { type Figure, isRegression, type Settings, tableLine } from './figures.ts';
-import { jsonRows, type Result, writePage } from './page.ts';
+import { type Result, rowsByPart, writePage } from './page.ts';
 
 const { values: flags } = parseArgs({
   options: {
@@ -26,7 +26,7 @@ const { values: flags } = parseArgs({
 const root = path.join(import.meta.dirname, '../..');
 const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
 const commit = git('rev-parse', '--short=8', 'HEAD');
-const writable = ['--write', `--write --only ${jsonRows.join()}`];
+const writable = ['--write', ...Object.values(rowsByPart).map((part) => `--write --only ${part.join()}`)];
 if (flags.write && (!writable.includes(process.argv.slice(2).join(' ')) || git('status', '--porcelain') !== '')) {
   throw new Error(`each table holds one run of a clean commit, so commit and use \`${writable.join('` or `')}\``);
 }

@@ -15,11 +15,11 @@ export interface Figure {
   readonly headline?: Headline;
 }
 
-/** A line of the page's first table, which shows the same measurement for several gateways. */
+/** A line of one of the page's first two tables, which shows the same measurement for several gateways. */
 export interface Headline {
   readonly title: string;
   readonly unit: string;
-  /** By the name of the gateway. Less is better. */
+  /** By the name of the gateway. Less is better, unless the title says otherwise. */
   readonly values: Readonly<Record<string, number>>;
 }
 

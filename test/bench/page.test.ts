@@ -6,7 +6,7 @@ import { drawChart, pages, withResults } from './page.ts';
 const headline = { title: 'CPU', unit: ' µs', values: { traefik: 40, nginx: 10, easegress: 20, envoy: 30, caddy: 80 } };
 
 it('replaces both tables and keeps the text around them', () => {
-  const before = 'top\n<!-- headlines -->stale<!-- end -->\nmethod\n<!-- results -->stale<!-- end -->\n';
+  const before = 'top\n<!-- other headlines -->stale<!-- end -->\nmethod\n<!-- other results -->stale<!-- end -->\n';
   const page = withResults(before, 'today', [{ row: 'base', what: 'ratio', value: '2', headline }]);
   expect(page).toMatch(
     /^top\n.*\| CPU \| 20 µs \| 10 µs \| 30 µs \| 40 µs \|.*today.*method.*\| `base` \| ratio \| 2 \|/s,
@@ -14,16 +14,19 @@ it('replaces both tables and keeps the text around them', () => {
   expect(page).not.toContain('stale');
 });
 
-it('replaces only the table of the JSON rows after a run of just those rows', () => {
-  const before = '<!-- headlines -->kept<!-- end --><!-- json -->stale<!-- end --><!-- results -->kept<!-- end -->';
-  const page = withResults(before, 'today', [{ row: 'aggregation', what: 'ratio', value: '2' }]);
-  expect(page).toMatch(/kept.*\| `aggregation` \| ratio \| 2 \|.*today.*kept/s);
-  expect(page).not.toContain('stale');
+it.each([
+  ['aggregation', 'json'],
+  ['mixed', 'mixed'],
+])('replaces only the tables of the row %s after a run of just that part', (row, part) => {
+  const before = ['json', 'mixed', 'other'].map((name) => `<!-- ${name} results -->old ${name}<!-- end -->`).join('');
+  const page = withResults(before, 'today', [{ row, what: 'ratio', value: '2' }]);
+  expect(page).toMatch(new RegExp(`<!-- ${part} results -->[^<]*\\| ratio \\| 2 \\|[^<]*today\n\n<!-- end -->`));
+  expect(page.match(/old \w+/g)).toHaveLength(2);
 });
 
 it('leaves no figure of an earlier run on the real pages, and no comparison with the last release', () => {
   const results = [
-    { row: 'overload', what: 'capacity', value: '2' },
+    ...['mixed', 'aggregation', 'overload'].map((row) => ({ row, what: 'capacity', value: '2' })),
     { row: 'base', ...releaseCheck('CPU ÷ the release', [1], [1]) },
   ];
   const page = pages.map((file) => withResults(readFileSync(file, 'utf8'), 'today', results)).join('');

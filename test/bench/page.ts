@@ -1,4 +1,4 @@
-// Writes the results of a whole run between the markers of two pages, and draws the first table as chart.svg.
+// Writes the results of a run between the markers of two pages, and draws each table of headlines as a chart.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,44 +13,50 @@ export const pages = ['README.md', '../../docs/internals/benchmark-targets.md'].
   path.join(import.meta.dirname, file),
 );
 
-/** These rows have a table of their own, which a run of just these rows can replace. */
-export const jsonRows = ['aggregation', 'large-bodies', 'grpc-json'];
+/** These rows have tables of their own, which a run of just these rows can replace. All other rows form the part `other`. */
+export const rowsByPart = { mixed: ['mixed'], json: ['aggregation', 'large-bodies', 'grpc-json'] };
 
-const isOfJson = ({ row }: Result): boolean => jsonRows.includes(row);
+function partsOf(results: readonly Result[]): Map<string, Result[]> {
+  const parts = Object.entries(rowsByPart);
+  return Map.groupBy(results, ({ row }) => parts.find(([, rows]) => rows.includes(row))?.[0] ?? 'other');
+}
 
 /** `run` names the date, the commit and the machine. */
 export function writePage(run: string, results: readonly Result[]): void {
   for (const page of pages) writeFileSync(page, withResults(readFileSync(page, 'utf8'), run, results));
-  if (results.every(isOfJson)) return;
-  writeFileSync(path.join(import.meta.dirname, 'chart.svg'), drawChart(headlinesOf(results)));
+  for (const [part, own] of partsOf(results)) {
+    const headlines = headlinesOf(own);
+    if (headlines.length > 0) writeFileSync(path.join(import.meta.dirname, `chart-${part}.svg`), drawChart(headlines));
+  }
 }
 
 export function withResults(page: string, run: string, results: readonly Result[]): string {
+  const parts = partsOf(results);
+  const tables = /(?<=<!-- (\w+) (headlines|results) -->).*?(?=<!-- end -->)/gs;
+  return page.replace(tables, (previous, part: string, kind: string) => {
+    const own = parts.get(part);
+    if (own === undefined) return previous;
+    return `\n\n${(kind === 'headlines' ? headlineTable(own) : resultTable(own)).join('\n')}\n\n${run}\n\n`;
+  });
+}
+
+function headlineTable(results: readonly Result[]): string[] {
   const line = (...cells: string[]): string => `| ${cells.join(' | ')} |`;
-  const table = (figures: readonly Result[]): string[] => [
+  return [
+    line('Less is better, unless noted', ...gateways.map(([, label]) => label)),
+    `|---|${'--:|'.repeat(gateways.length)}`,
+    ...headlinesOf(results).map(({ title, unit, values }) =>
+      line(title, ...gateways.map(([name]) => shown(values[name] ?? Number.NaN, unit))),
+    ),
+  ];
+}
+
+function resultTable(results: readonly Result[]): string[] {
+  return [
     '| Row | Figure | Result | Target or guard | | Detail |',
     '|---|---|---|---|---|---|',
-    ...figures.map((result) => tableLine(result.row, result)),
+    ...results.filter(({ isReleaseCheck }) => isReleaseCheck !== true).map((result) => tableLine(result.row, result)),
   ];
-  const json = [...table(results.filter(isOfJson)), '', run];
-  const sections = {
-    json,
-    headlines: [
-      line('Less is better', ...gateways.map(([, label]) => label)),
-      `|---|${'--:|'.repeat(gateways.length)}`,
-      ...headlinesOf(results).map(({ title, unit, values }) =>
-        line(title, ...gateways.map(([name]) => shown(values[name] ?? Number.NaN, unit))),
-      ),
-      '',
-      run,
-    ],
-    results: table(results.filter((result) => result.isReleaseCheck !== true && !isOfJson(result))),
-  };
-  return Object.entries(results.every(isOfJson) ? { json } : sections).reduce(
-    (text, [name, lines]) =>
-      text.replace(new RegExp(`(?<=<!-- ${name} -->).*?(?=<!-- end -->)`, 's'), () => `\n\n${lines.join('\n')}\n\n`),
-    page,
-  );
 }
 
 function headlinesOf(results: readonly Result[]): Headline[] {

@@ -1,4 +1,4 @@
-// Plays visits against one gateway, and checks every response. Visits begin on a schedule, however slow the gateway is.
+// Plays visits against one gateway, and checks every response.
 
 import { once } from 'node:events';
 import * as http from 'node:http';
@@ -22,12 +22,17 @@ interface Connection extends Disposable {
 }
 
 const secureContext = createSecureContext({ ciphers: cipherSuite, ecdhCurve: keyGroup });
-const pauseMs = 250;
+const browsingPauseMs = 250;
+const retryAfterMs = 1000;
+/** Visits that all began at once would be a storm of handshakes. */
+const staggerMs = 10;
 const patienceMs = 30_000;
 
 export class Clients {
-  /** For each response so far, its time in milliseconds without the time for which the origin has held it back. */
+  /** For each correct response so far, its time in milliseconds without the time for which the origin has held it back. */
   readonly latencies: number[] = [];
+  /** Visits that have ended early, because the gateway closed the connection in its handshake or responded with 503. */
+  refusedVisits = 0;
   readonly faults: string[] = [];
   private readonly port: number;
   private readonly tickets = new Map<Site, Buffer>();
@@ -36,20 +41,31 @@ export class Clients {
     this.port = port;
   }
 
-  /** Repeats the visits at `rate` requests a second. After the signal, each open visit finishes its current step. */
+  /**
+   * Repeats the visits at `rate` requests a second, however slow the gateway is. After the signal, each open visit
+   * finishes its current step.
+   */
   async run(visits: readonly Visit[], rate: number, signal: AbortSignal): Promise<void> {
     const begun: Promise<unknown>[] = [];
     for (let due = performance.now(); !signal.aborted;) {
       for (const visit of visits) {
         if (signal.aborted) break;
-        const noteFault = (error: unknown) =>
-          this.faults.push(`${visit.site.host}, ${visit.protocol}: ${String(error)}`);
-        begun.push(this.play(visit, signal).catch(noteFault));
+        begun.push(this.play(visit, browsingPauseMs, signal));
         due += (1000 * visit.steps.flat().length) / rate;
         await sleep(Math.max(0, due - performance.now()));
       }
     }
     await Promise.all(begun);
+  }
+
+  /** Repeats the visits as fast as the gateway serves them. `open` of them run at once, without pauses. */
+  async saturate(visits: readonly Visit[], open: number, signal: AbortSignal): Promise<void> {
+    let next = 0;
+    const visitInTurn = async (delayMs: number): Promise<void> => {
+      await sleep(delayMs);
+      for (let visit; !signal.aborted && (visit = visits[next++ % visits.length]);) await this.play(visit, 0, signal);
+    };
+    await Promise.all(Array.from({ length: open }, (_, index) => visitInTurn(index * staggerMs)));
   }
 
   /** Resolves after the handshake, and rejects if the gateway does not show the site's certificate. */
@@ -66,20 +82,37 @@ export class Clients {
     throw new Error('the certificate is not for this host');
   }
 
-  private async play(visit: Visit, signal: AbortSignal): Promise<void> {
+  private async play(visit: Visit, pauseMs: number, signal: AbortSignal): Promise<void> {
+    try {
+      if (await this.browse(visit, pauseMs, signal)) return;
+      this.refusedVisits++;
+      await sleep(retryAfterMs);
+    } catch (error) {
+      this.faults.push(`${visit.site.host}, ${visit.protocol}: ${String(error)}`);
+    }
+  }
+
+  /** Resolves to false if the gateway has refused the handshake or a call. */
+  private async browse(visit: Visit, pauseMs: number, signal: AbortSignal): Promise<boolean> {
     const { site, protocol, steps } = visit;
-    const socket = await this.connect(visit);
+    const socket = await this.connect(visit).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ECONNRESET') throw error;
+    });
+    if (socket === undefined) return false;
     using connection = (protocol === 'h2' ? overHttp2 : overHttp1)(socket, site.host);
     using timeout = setTimeout(() => socket.destroy(new Error(`no response for ${patienceMs} ms`)), patienceMs);
     for (const step of steps) {
       timeout.refresh();
-      await Promise.all(step.map((call) => this.ask(connection, site, call)));
+      const served = await Promise.all(step.map((call) => this.ask(connection, site, call)));
+      if (served.includes(false)) return false;
       await sleep(pauseMs);
-      if (signal.aborted) return;
+      if (signal.aborted) break;
     }
+    return true;
   }
 
-  private async ask(connection: Connection, { extra }: Site, call: Call): Promise<void> {
+  /** Resolves to false if the gateway has refused the call, and rejects if the response is wrong. */
+  private async ask(connection: Connection, { extra }: Site, call: Call): Promise<boolean> {
     const began = performance.now();
     const { status, headers, body } = await connection.send(call);
     let size = 0;
@@ -87,7 +120,7 @@ export class Clients {
       body.on('data', (chunk: Buffer) => (size += chunk.length)),
       { writable: false },
     );
-    this.latencies.push(performance.now() - began - Number(headers['x-waited-ms']));
+    if (status === 503) return false;
     if (status !== call.expected.status || size !== call.expected.size)
       throw new Error(`${call.path} got ${status} with ${size} bytes`);
     const [sentPath = ''] = call.path.split('?');
@@ -96,6 +129,8 @@ export class Clients {
     const needsCors = extra === 'cors' && 'origin' in call.headers;
     for (const name of ['strict-transport-security', ...(needsCors ? ['access-control-allow-origin'] : [])])
       if (headers[name] === undefined) throw new Error(`${call.path} got no ${name}`);
+    this.latencies.push(performance.now() - began - Number(headers['x-waited-ms']));
+    return true;
   }
 }
 

@@ -13,6 +13,7 @@ import { countsOf, settled } from '../compare/checks.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
 import { isReady } from '../compare/first-seconds.ts';
 import { atMost, type Figure, noted, quantile, report, shown } from '../figures.ts';
+import { Cgroup } from '../overload/cgroup.ts';
 import { type Peer, plainTask } from '../peers/peer.ts';
 import { anonymousMb, preciseCpuMicros, startPinned } from '../processes.ts';
 import { Clients } from './clients.ts';
@@ -24,7 +25,9 @@ import { makeSites } from './sites.ts';
 import { traefikFor } from './traefik.ts';
 import { makeVisits } from './visits.ts';
 
-type Result = Readonly<Record<'cpu' | 'p99' | 'memory' | 'rate' | 'stall99' | 'stall999' | 'longestStall', number>>;
+type AtFixedRate = Record<'cpu' | 'p99' | 'memory' | 'rate' | 'stall99' | 'stall999' | 'longestStall', number>;
+type Saturated = Record<'capacity' | 'refusals' | 'usedQuota', number>;
+type Result = Readonly<AtFixedRate & Saturated>;
 
 if (process.env['EASEGRESS_POD_ADDRESSES'] === undefined) throw new Error('run this with hack/cluster/pod-network.sh');
 
@@ -35,8 +38,10 @@ const isShort = flags.short === true;
  * of its start after a minute of load. The measurement spans several of the later full collections.
  */
 const size = isShort
-  ? { teams: 2, visits: 100, rate: 300, warmUpSeconds: 2, seconds: 4 }
-  : { teams: 20, visits: 1000, rate: 1000, warmUpSeconds: 70, seconds: 60 };
+  ? { teams: 2, visits: 100, rate: 300, warmUpSeconds: 2, seconds: 4, rampSeconds: 2, capacitySeconds: 3 }
+  : { teams: 20, visits: 1000, rate: 1000, warmUpSeconds: 70, seconds: 60, rampSeconds: 5, capacitySeconds: 20 };
+/** The quota is so small that the clients and the origin, which share one core, can saturate even nginx. */
+const saturation = { millicores: 200, openVisits: 150, leastUsedQuota: 95 };
 
 using scratch = mkdtempDisposableSync(path.join(tmpdir(), 'bench-mixed-'));
 const dir = scratch.path;
@@ -58,7 +63,8 @@ for (const peer of peers) results.set(peer.name, await measure(peer));
 
 const title = `mixed traffic of ${sites.length} hosts`;
 report(
-  headline('CPU', 'cpu', ' µs'),
+  headline('CPU per request', 'cpu', ' µs'),
+  headline(`capacity with a CPU quota of ${saturation.millicores}m (more is better)`, 'capacity', ' requests/s'),
   headline('p99', 'p99', ' ms'),
   headline('p99 of the stalls', 'stall99', ' ms'),
   headline('anonymous memory', 'memory', ' MB'),
@@ -67,13 +73,24 @@ report(
   ...peers.map(({ name }) => cpuRatio(name)),
   tailRatio(),
   compared('requests', 'rate', '/s'),
+  compared('refused visits at capacity', 'refusals', '/s'),
+  usedQuota(),
 );
 
-/** The load never pauses, because a gateway would collect its garbage in a pause, where that work is not counted. */
 async function measure(peer: Peer): Promise<Result> {
-  await using gateway = await startContestant(peer, { task: plainTask, dir, upstreamPort, cores: '1' });
+  await using group = new Cgroup('cpu');
+  await using gateway = await startContestant(group.around(peer), { task: plainTask, dir, upstreamPort, cores: '1' });
   const clients = new Clients(gateway.port);
   await until(`${peer.name} is ready`, () => serves(gateway, clients), 120);
+  const atFixedRate = await measureAtFixedRate(gateway, clients);
+  group.limitCpu(saturation.millicores);
+  const saturated = await measureSaturated(gateway, clients);
+  group.limitCpu(null);
+  return { ...atFixedRate, ...saturated };
+}
+
+/** The load never pauses, because a gateway would collect its garbage in a pause, where that work is not counted. */
+async function measureAtFixedRate(gateway: Contestant, clients: Clients): Promise<AtFixedRate> {
   const stop = new AbortController();
   const running = clients.run(visits, size.rate, stop.signal);
   await sleep(1000 * size.warmUpSeconds);
@@ -94,6 +111,31 @@ async function measure(peer: Peer): Promise<Result> {
   return { cpu, p99, memory: Math.max(...memory), rate, stall99, stall999, longestStall };
 }
 
+async function measureSaturated(gateway: Contestant, clients: Clients): Promise<Saturated> {
+  const read = () => ({
+    ms: performance.now(),
+    cpuMicros: preciseCpuMicros(gateway.pid),
+    served: clients.latencies.length,
+    refused: clients.refusedVisits,
+  });
+  const stop = new AbortController();
+  const running = clients.saturate(visits, saturation.openVisits, stop.signal);
+  await sleep(1000 * size.rampSeconds);
+  const before = read();
+  await sleep(1000 * size.capacitySeconds);
+  const after = read();
+  stop.abort();
+  await running;
+  failOnFaults(gateway, clients);
+  const perSecond = (key: keyof typeof before): number => (1000 * (after[key] - before[key])) / (after.ms - before.ms);
+  const millicores = perSecond('cpuMicros') / 1000;
+  return {
+    capacity: perSecond('served'),
+    refusals: perSecond('refused'),
+    usedQuota: (100 * millicores) / saturation.millicores,
+  };
+}
+
 async function probe({ port }: Contestant): Promise<Stalls> {
   const program = [process.execPath, path.join(import.meta.dirname, 'probe.ts')];
   const args = [String(port), sites[0]?.host ?? '', String(size.seconds)];
@@ -110,9 +152,15 @@ async function serves({ peer, adminPort }: Contestant, clients: Clients): Promis
   return socket !== undefined;
 }
 
-async function check(gateway: Contestant, { faults, latencies }: Clients, probes: number): Promise<void> {
-  const { name, metrics } = gateway.peer;
+function failOnFaults({ peer: { name } }: Contestant, { faults }: Clients): void {
   if (faults.length > 0) throw new Error(`${name} failed ${faults.length} visits:\n${faults.slice(0, 10).join('\n')}`);
+}
+
+async function check(gateway: Contestant, clients: Clients, probes: number): Promise<void> {
+  const { name, metrics } = gateway.peer;
+  const { latencies, refusedVisits } = clients;
+  failOnFaults(gateway, clients);
+  if (refusedVisits > 0) throw new Error(`${name} refused ${refusedVisits} visits`);
   await settled(gateway.logFile);
   const [{ lines, requests }, sent] = [await countsOf(gateway), latencies.length + probes];
   if (lines !== sent) throw new Error(`${name} logged ${lines} lines for ${sent} requests`);
@@ -129,9 +177,19 @@ function compared(what: string, key: keyof Result, unit: string): Figure {
 }
 
 function headline(what: string, key: keyof Result, unit: string): Figure {
-  const figure = compared(what, key, unit);
   const values = Object.fromEntries([...results].map(([name, result]) => [name, result[key]]));
-  return { ...figure, headline: { title: figure.what, unit, values } };
+  return { ...compared(what, key, unit), headline: { title: what, unit, values } };
+}
+
+/** A gateway that leaves some of its quota unused was waiting for the clients, so its capacity is higher than measured. */
+function usedQuota(): Figure {
+  const { leastUsedQuota } = saturation;
+  return {
+    ...compared('use of the quota at capacity', 'usedQuota', ' %'),
+    target: `≥ ${leastUsedQuota} % for each gateway`,
+    isGuard: true,
+    passed: results.values().every((result) => result.usedQuota >= leastUsedQuota),
+  };
 }
 
 /** A short run ends before V8 has optimised our gateway, so it has no target. */
