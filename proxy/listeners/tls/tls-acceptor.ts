@@ -115,7 +115,7 @@ const lingerMs = 1000;
  * Older versions of Node leave a server's own certificate in a connection beside the one that SNI selects. If their keys
  * have different types, OpenSSL may serve the wrong one. There, clients with a server name get a server without a certificate.
  */
-export const keepsDefaultCertificate =
+const keepsDefaultCertificate =
   process.versions.node.split('.').reduce((sum, part) => sum * 1000 + Number(part), 0) < 26_015_001;
 
 export class TlsAcceptor {

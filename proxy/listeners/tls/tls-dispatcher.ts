@@ -1,5 +1,4 @@
-// Decides who terminates the TLS of a connection. If no host of the port has its own settings or two types of key, the
-// port's acceptor gets it unread. Otherwise the server name in the ClientHello decides:
+// Decides who terminates the TLS of a connection, by the server name in its ClientHello:
 //
 //   ClientHello ─┬─ no settings ──────────────────▶ the port's acceptor
 //                ├─ client certificates, ciphers ─▶ an acceptor for these settings
@@ -9,6 +8,9 @@
 //
 // If the port itself requests client certificates, host settings and passthrough are ignored, so that they cannot bypass
 // that check.
+//
+// The ClientHello is also read in advance if no host has settings. Node then sizes the connection's read buffer by that
+// message, and not at 64 KiB.
 
 import type { Socket } from 'node:net';
 import { acmeProtocol } from '#proxy/common/contract/units/challenge-unit.ts';
@@ -19,7 +21,7 @@ import type { HandshakeSteps } from '../overload/handshake-scheduler.ts';
 import type { PendingConnection } from '../pending-connection.ts';
 import type { StreamRoute } from '../stream-connection.ts';
 import { protocolsIn, serverNameIn } from './client-hello.ts';
-import { keepsDefaultCertificate, TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
+import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
 import type { ServedCertificate } from './tls-contexts.ts';
 
 export interface HostTlsSource {
@@ -46,7 +48,6 @@ const maxAcceptors = 256;
 export class TlsDispatcher {
   private readonly owner: DispatcherOwner;
   private readonly hosts: HostTlsSource | undefined;
-  private readonly certificates: TlsDeps['certificates'];
   private readonly verifiesClients: boolean;
   private readonly port: TlsAcceptor;
   private readonly acceptors = new Map<string, TlsAcceptor>();
@@ -55,7 +56,6 @@ export class TlsDispatcher {
   constructor(content: TlsContent, deps: TlsDeps, owner: DispatcherOwner, hosts: HostTlsSource | undefined) {
     this.owner = owner;
     this.hosts = hosts;
-    this.certificates = deps.certificates;
     this.verifiesClients = content.clientAuth !== 'none';
     this.port = new TlsAcceptor(content, deps, owner);
   }
@@ -87,16 +87,10 @@ export class TlsDispatcher {
   }
 
   private accept(pending: PendingConnection, rest: Buffer | null): void {
-    const { hosts } = this;
-    if (hosts?.any() !== true && this.certificates.hasKeyChoice?.() !== true && !keepsDefaultCertificate) {
-      pending.secure(rest);
-      this.port.accept(pending.socket);
-      return;
-    }
     const arrived = this.port.awaitHello(pending.socket);
     this.readHello(pending, rest, (host, hello) => {
       arrived();
-      this.dispatch(pending, hosts, host, hello);
+      this.dispatch(pending, host, hello);
     });
   }
 
@@ -113,7 +107,8 @@ export class TlsDispatcher {
     });
   }
 
-  private dispatch(pending: PendingConnection, hosts: HostTlsSource | undefined, host: string, hello: Buffer): void {
+  private dispatch(pending: PendingConnection, host: string, hello: Buffer): void {
+    const { hosts } = this;
     const challenge = hosts?.challengeOf(host) ?? null;
     if (challenge !== null && hello.includes(acmeProtocol)) {
       pending.secure(hello);
