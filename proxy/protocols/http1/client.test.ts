@@ -262,6 +262,22 @@ describe('memory of a long body', () => {
     expect(memories.size).toBeLessThan(chunks);
   });
 
+  it.each([4096, 8192, 8193, 16_384])(
+    'of %i bytes is at most twice as large, and is only reused once it is returned',
+    async (size) => {
+      const chunkOf = async (letter: string) => {
+        const { received } = await exchange(answer(letter.repeat(size)));
+        return { chunk: received.chunks[0] as Buffer, source: received.source };
+      };
+      const [kept, returned] = [await chunkOf('a'), await chunkOf('b')];
+      returned.source?.recycle?.(returned.chunk);
+      const next = await chunkOf('c');
+      expect(next.chunk.buffer).toBe(returned.chunk.buffer);
+      expect(kept.chunk.buffer.byteLength).toBeLessThanOrEqual(2 * size);
+      expect([String(kept.chunk), String(next.chunk)]).toEqual(['a'.repeat(size), 'c'.repeat(size)]);
+    },
+  );
+
   it('does no harm if it is returned twice or comes from elsewhere', async () => {
     const { received } = await exchange(answer('x'.repeat(40_000)));
     const [chunk] = received.chunks;

@@ -23,7 +23,7 @@ import { ownServer, serverName, viaHttp1, viaName } from '#proxy/protocols/http/
 import { answerLimits } from '#proxy/protocols/http/limits.ts';
 import { MessageParser, parseEvent } from './parser.ts';
 import { readAfterReset, type WriteGuard } from '#proxy/common/node-internals/read-after-reset.ts';
-import { freeSlab, readBytes, type Slab, takeSlab } from '#proxy/protocols/http/read-memory.ts';
+import { freeSlab, readBytes, type Slab, smallestSlab, takeSlab } from '#proxy/protocols/http/read-memory.ts';
 import { resetSocket, failSocket, guarded } from '#proxy/protocols/http/socket-events.ts';
 import { asksForTls, isTlsAlert } from '#proxy/protocols/http/tls-port.ts';
 import { wasOffered } from './upgrade.ts';
@@ -284,10 +284,10 @@ export class ClientConnection implements WriteOwner {
     if (slab !== null) {
       exchange.lend(slab);
       exchange.deliver(chunk);
-    } else if (owned || chunk.length < longRead) {
+    } else if (owned || chunk.length < smallestSlab) {
       exchange.deliver(owned ? chunk : Buffer.from(chunk));
     } else {
-      const copy = takeSlab();
+      const copy = takeSlab(chunk.length);
       copy.busy = false;
       exchange.lend(copy);
       exchange.deliver(copy.memory.subarray(0, chunk.copy(copy.memory)));
