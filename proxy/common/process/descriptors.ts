@@ -3,7 +3,7 @@
 // /proc shows usage and limit.
 
 import { readFileSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from './log.ts';
 
@@ -96,7 +96,8 @@ async function ownUse(): Promise<DescriptorUse | null> {
   if (process.platform !== 'linux') return null;
   try {
     const all = descriptorLimit();
-    return { open: (await readdir('/proc/self/fd')).length, limit: all };
+    // Since Linux 6.2, the size of this folder is its number of entries. Listing thousands of them takes milliseconds.
+    return { open: (await stat('/proc/self/fd')).size || (await readdir('/proc/self/fd')).length, limit: all };
   } catch (error) {
     const exhausted = ['EMFILE', 'ENFILE'].includes(codeOf(error));
     const all = limit ?? 1;
