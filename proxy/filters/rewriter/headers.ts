@@ -2,6 +2,7 @@
 
 import { dropContradictingSpellings } from '#proxy/protocols/exchange/copies.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { validValue } from '#proxy/protocols/http/chars.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { compile } from '#proxy/common/primitives/text/regexp.ts';
 import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
@@ -99,7 +100,8 @@ function fieldValue(bytes: string): string {
   let end = bytes.length;
   while (start < end && bytes.charCodeAt(start) <= 0x20) start++;
   while (end > start && bytes.charCodeAt(end - 1) <= 0x20) end--;
-  return forHeader(bytes.slice(start, end));
+  const trimmed = bytes.slice(start, end);
+  return validValue(trimmed) ? trimmed : forHeader(trimmed);
 }
 
 function writerOf(name: string, append: boolean): (headers: HeaderList, value: string) => void {

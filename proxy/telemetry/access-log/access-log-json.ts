@@ -100,7 +100,7 @@ function writeRequest(line: LogLine, record: RequestRecord): void {
   line.fixed(before.peerPort);
   line.number(peer.port);
   line.fixed(before.version);
-  line.value(record.version);
+  line.name(record.version);
 }
 
 function writeMethodAndScheme(line: LogLine, { method, scheme }: RequestRecord): void {

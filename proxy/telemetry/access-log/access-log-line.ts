@@ -14,7 +14,7 @@ export type Escapes = 'text' | 'json';
 /** Easegress truncates the URI at this length. */
 export const maxValueLength = 512;
 /** Longer texts are copied faster by native code than by a loop. */
-const maxLoopedLength = 32;
+const maxLoopedLength = 14;
 /** The size of each cache of encoded names. A full cache takes about 500 KiB. */
 const maxNames = 2048;
 /** Matches a quote, a backslash, or anything that is not printable ASCII. */

@@ -2,6 +2,7 @@
 
 import { decodeEscapes } from '../paths/decoded-path.ts';
 import { isCredentialName } from './credential-names.ts';
+import { TextCache } from './text-cache.ts';
 
 /** Names that only queries use: of Azure's and S3's signed URLs, OAuth, CAS and SAML. */
 const queryCredential = /^(?:sig|pwd|pass|ticket|AWSAccessKeyId|client_assertion|SAMLResponse)$/i;
@@ -36,6 +37,7 @@ export function maskCredentialParameters(text: string, names: readonly string[] 
     const isInPath = query === -1 || found.index < query;
     if (isInPath && separator !== ';') continue;
     const name = decoded(sent);
+    if (harmlessNames.get(name) === true && !names.includes(name)) continue;
     const isCode = name === 'code' && (isOAuth ??= oauthState.test(text));
     const isSecret = isCode || names.includes(name) || isCredentialParameter(name);
     if (!isSecret && !codeName.test(name)) continue;
@@ -51,6 +53,9 @@ export function maskCredentialParameters(text: string, names: readonly string[] 
 }
 
 const noNames: readonly string[] = [];
+
+/** Requests repeat the same few names, and each name would otherwise be matched against four expressions. */
+const harmlessNames = new TextCache(512, (name) => !isCredentialParameter(name) && !codeName.test(name));
 
 /** Frameworks write the members of an object as `user[password]`. */
 export function isCredentialParameter(name: string): boolean {
