@@ -27,8 +27,21 @@ const segmentEnd = /^(?:\((?:\?:)?[/$]|\/\?|\$|\?\w+=|#|$)/;
 const anyRest = /^(?:\W*|\{\w+\}|:\w+|<\w+>)$/;
 
 export function meantPaths(written: string, isExpression = false): MeantPaths {
-  const each = written.split(/, ?(?=\/)/).map((path) => ofOnePath(path.trim(), isExpression));
-  return { texts: each.flatMap(({ texts }) => texts), length: Math.max(...each.map(({ length }) => length)) };
+  const paths = written.split(/, ?(?=\/)/).map((path) => path.trim());
+  return {
+    texts: paths.flatMap(alternativesOf).flatMap((path) => ofOnePath(path, isExpression).texts),
+    length: Math.max(...paths.map((path) => ofOnePath(path, isExpression).length)),
+  };
+}
+
+/** A first group of literal alternatives that cannot be left out. The limits keep the closing expression short. */
+const alternatives =
+  /^([\^\w/-]{0,64})\((?:\?:)?([\w/-]{1,32}(?:\|[\w/-]{1,32}){1,11})\)(?![?*{])([^|]*|\(\/\|\$\)[^|]*)$/;
+
+/** `/admin` and `/metrics` for `/(admin|metrics)`, whose literal start would be the whole site. */
+function alternativesOf(path: string): string[] {
+  const [, head, group, rest] = alternatives.exec(path) ?? [];
+  return group?.split('|').map((one) => `${head}${one}${rest}`) ?? [path];
 }
 
 function ofOnePath(written: string, isExpression: boolean): MeantPaths {

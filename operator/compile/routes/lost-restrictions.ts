@@ -16,6 +16,8 @@ export interface RankedPath {
   readonly texts: readonly PathText[];
   /** Of the paths that match a request, the one with the highest rank gets it. */
   readonly rank: number;
+  /** One text for each condition beside the path, such as a method. Equal conditions have equal texts. */
+  readonly conditions: readonly string[];
   /** One text for each check that keeps somebody out. Equal checks have equal texts. */
   readonly restrictions: () => readonly string[];
 }
@@ -23,9 +25,10 @@ export interface RankedPath {
 export interface ServedPath extends RankedPath {
   /** For messages. */
   readonly title: string;
-  /** It has a condition such as a method, so other paths still get some requests for its texts. */
-  readonly isConditional: boolean;
 }
+
+/** The restriction of a path that lets no request reach a backend. */
+export const admitsNobody = 'closed';
 
 /** Bounds the comparisons of paths for one object. */
 export interface Budget {
@@ -51,20 +54,30 @@ export function bypassOf(lost: RankedPath, served: () => readonly ServedPath[], 
   budget.left -= all.length;
   const bypasses = lost.texts.flatMap((text) => {
     const overlapping = all.filter(({ texts }) => texts.some((other) => mayOverlap(text, other)));
-    const floor = overlapping.reduce((max, path) => (takesAll(path, text) ? Math.max(max, path.rank) : max), -Infinity);
+    const floor = overlapping
+      .filter((path) => path.conditions.every((one) => lost.conditions.includes(one)))
+      .reduce(
+        (max, path) => (path.texts.some((wide) => covers(wide, text)) ? Math.max(max, path.rank) : max),
+        -Infinity,
+      );
     return overlapping.filter(({ rank }) => rank >= floor && rank <= lost.rank);
   });
   return bypasses
     .toSorted((a, b) => b.rank - a.rank)
-    .find((path) => !new Set(path.restrictions()).isSupersetOf(new Set(restrictions)));
+    .find((path) => {
+      const own = new Set(path.restrictions());
+      return !own.has(admitsNobody) && !own.isSupersetOf(new Set(restrictions));
+    });
 }
 
-function takesAll({ texts, isConditional }: ServedPath, { kind, start }: PathText): boolean {
-  const covers = (wide: PathText): boolean =>
-    wide.kind === 'prefix'
-      ? start.startsWith(wide.start)
-      : wide.kind === 'exact' && kind === 'exact' && wide.start === start;
-  return !isConditional && texts.some(covers);
+/** The usual expressions for a prefix of whole segments: `^/a(/.*)?$` and `^/a(/|$)(.*)`. */
+const segmentExpression = /^\^([\w/-]+)\((?:\?:)?(?:\/\.\*\)\?|(?:\/\|\$|\$\|\/)\)(?:\.\*|\(\.\*\)|$))\$?$/;
+
+function covers(wide: PathText, { kind, start }: PathText): boolean {
+  if (wide.kind === 'prefix') return start.startsWith(wide.start);
+  if (wide.kind === 'exact') return kind === 'exact' && wide.start === start;
+  const [, prefix] = segmentExpression.exec(wide.source) ?? [];
+  return prefix !== undefined && (start.startsWith(`${prefix}/`) || (kind === 'exact' && start === prefix));
 }
 
 /** The expression for the closed path. */
@@ -73,7 +86,12 @@ export function expressionFor(texts: readonly PathText[]): string {
 }
 
 export function lostRestriction({ object, path }: Place, { texts }: RankedPath, bypass: Bypass): Diagnostic {
-  const start = JSON.stringify(texts[0]?.start.slice(0, 80));
+  const starts = texts.map(({ start }) => start);
+  const start = starts
+    .filter((one) => !starts.includes(one.slice(0, -1)))
+    .slice(0, 4)
+    .map((one) => JSON.stringify(one.slice(0, 80)))
+    .join(', ');
   const message = `this restricted path cannot be served as written, and ${bypass.title} may serve its requests without the restriction, so requests for ${start} and below are refused; correct it, as the other finding about it says`;
   return diagnostic('RestrictedPathClosed', object, path, message);
 }

@@ -2,6 +2,7 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { HostMatch, Origin, PathContent } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { HttpServerSpec, PathSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
 import type { Reader } from '../engine/graph.ts';
 import { hostsOf } from './host-matches.ts';
@@ -14,7 +15,7 @@ import {
   restrictionsIn,
   type ServedPath,
 } from './lost-restrictions.ts';
-import { type PathText, textsOf } from './path-texts.ts';
+import { type PathText, plainText, textsOf } from './path-texts.ts';
 import { restrictsAddresses } from './route-warnings.ts';
 
 /** Greater than the number of paths in a rule, and than the length of a path. */
@@ -34,7 +35,9 @@ export function lostPathCloser(read: Reader, server: HttpServerSpec, object: Ori
   const restrictionsOf =
     (rule: RuleSpec, { ipFilter, backend }: PathSpec) =>
     (): string[] => [
-      ...[rule.ipFilter, ipFilter].filter(restrictsAddresses).map((list) => JSON.stringify(list)),
+      ...[rule.ipFilter, ipFilter]
+        .filter((list) => restrictsAddresses(list) && !sameValue(list, server.ipFilter))
+        .map((list) => JSON.stringify(list)),
       ...(backend === '' ? [] : restrictionsIn(read, object.namespace, [{ kind: 'Pipeline', name: backend }])),
     ];
   const missed = isRadix ? missedByPath.radix : missedByPath.ordered;
@@ -50,8 +53,7 @@ export function lostPathCloser(read: Reader, server: HttpServerSpec, object: Ori
             title: `rules[${rule.index}].paths[${path.index}]`,
             texts,
             rank: rankOf(rule, path, texts[0]?.start.length ?? 0),
-            isConditional:
-              path.methods.length + path.headers.length + path.queries.length > 0 || !hasAllHosts(rule, own),
+            conditions: [...conditionsOf(path), ...(hasAllHosts(rule, own) ? [] : ['fewer hosts'])],
             restrictions: restrictionsOf(rule, path),
           };
         }),
@@ -60,15 +62,29 @@ export function lostPathCloser(read: Reader, server: HttpServerSpec, object: Ori
     const texts = path === undefined ? [] : missed.getOrInsertComputed(path, () => missedTexts(path, isRadix));
     const [first] = texts;
     if (path === undefined || first === undefined) return content;
-    const lost = { texts, rank: rankOf(rule, path, first.start.length), restrictions: restrictionsOf(rule, path) };
+    const rank = rankOf(rule, path, first.start.length);
+    const lost = { texts, rank, conditions: conditionsOf(path), restrictions: restrictionsOf(rule, path) };
     const bypass = bypassOf(lost, () => byRule.getOrInsertComputed(rule, pathsBeside), budget);
     if (bypass === undefined) return content;
     found.push(lostRestriction({ object, path: `spec.rules[${rule.index}].paths[${path.index}]` }, lost, bypass));
     const closed = { ...content, pipeline: null, ipFilter: null, rewriteTarget: '' };
-    if (isRadix) return { ...closed, path: `${first.start.replace(/[{*].*/s, '')}*` };
+    if (isRadix) return { ...closed, path: `${commonStart(texts).replace(/[{*].*/s, '')}*` };
     const own = content.pathRegexp === '' ? '' : `|${content.pathRegexp}`;
     return { ...closed, pathRegexp: expressionFor(texts) + own };
   };
+}
+
+function conditionsOf({ methods, headers, queries, matchAllHeader, matchAllQuery }: PathSpec): string[] {
+  return Object.entries({ methods, headers, queries }).flatMap(([field, list]) =>
+    list.length === 0 ? [] : JSON.stringify([field, list, matchAllHeader, matchAllQuery]),
+  );
+}
+
+/** A path of a RadixTree cannot have alternatives. */
+function commonStart(texts: readonly PathText[]): string {
+  let common = texts[0]?.start ?? '';
+  while (!texts.every(({ start }) => start.startsWith(common))) common = common.slice(0, -1);
+  return common;
 }
 
 /** RadixTree has its own patterns in `path`, and ignores the other two fields. */
@@ -79,6 +95,7 @@ function missedTexts({ path, pathPrefix, pathRegexp }: PathSpec, isRadix: boolea
     return missing.flatMap((text) => meantPaths(text).texts);
   }
   if (path !== '') return /\/[:<]/.test(path) ? meantPaths(path).texts : [];
+  if (pathPrefix !== '' && !missesRequests(pathPrefix)) return [plainText('prefix', pathPrefix)];
   return pathPrefix + pathRegexp === '' ? [] : meantPaths(pathPrefix || pathRegexp, pathPrefix === '').texts;
 }
 

@@ -18,6 +18,12 @@ const origin = await startEchoUpstream('origin');
 
 const nginx = (key: string, value: string) => ({ annotations: { [`nginx.ingress.kubernetes.io/${key}`]: value } });
 const office = nginx('allowlist-source-range', '192.0.2.0/24');
+const annotated = (...all: readonly ReturnType<typeof nginx>[]) => ({
+  annotations: Object.fromEntries(all.flatMap(({ annotations }) => Object.entries(annotations))),
+});
+const snippet = (text: string) => nginx('configuration-snippet', text);
+const password = annotated(nginx('auth-type', 'basic'), nginx('auth-secret', 'staff'));
+const authServer = nginx('auth-url', `http://127.0.0.1:${origin.port}/`);
 const foreignLogin = { annotations: { 'alb.ingress.kubernetes.io/auth-type': 'oidc' } };
 
 /** `=/a` is an exact path. */
@@ -63,6 +69,7 @@ const server =
       ...more,
     });
 const ipFilter = { allowIPs: ['192.0.2.0/24'], blockByDefault: true };
+const ownAddresses = { allowIPs: ['127.0.0.0/8'], blockByDefault: true };
 const radix = { routerKind: 'RadixTree' };
 
 type Row = [title: string, objects: Make[], statuses: Record<string, number>];
@@ -75,6 +82,19 @@ const closing: Row[] = [
   ],
   ['Ingress: a star', [paths(['/admin/*'], office), openIngress], { '/admin/a': 503, '/administrator': 200, '/': 200 }],
   ['Ingress: an expression', [paths(['/admin(/|$)(.*)'], office), openIngress], { '/admin': 503, '/admins': 200 }],
+  [
+    'Ingress: alternatives',
+    [paths(['/(admin|metrics)'], office), openIngress],
+    { '/admin': 503, '/metrics/a': 503, '/shop': 200, '/': 200 },
+  ],
+  ['Ingress: a password', [paths(['/admin/*'], password), openIngress], { '/admin/a': 503 }],
+  ['Ingress: an authentication server', [paths(['/admin/*'], authServer), openIngress], { '/admin/a': 503 }],
+  ['Ingress: a snippet that denies', [paths(['/admin/*'], snippet('deny all;')), openIngress], { '/admin/a': 503 }],
+  [
+    'Ingress: a snippet that redirects to a login',
+    [paths(['/admin/*'], snippet('if ($cookie_user = "") { return 302 /login; }')), openIngress],
+    { '/admin/a': 503 },
+  ],
   ['Ingress: a parameter', [paths(['/users/{id}/keys'], office), openIngress], { '/users/7/keys': 503, '/a': 200 }],
   ['Ingress: no leading slash', [paths(['admin'], office), openIngress], { '/admin/a': 503, '/a': 200 }],
   ['Ingress: an attached login', [paths(['/admin/*'], attaching('Filter/key')), openIngress], { '/admin/a': 503 }],
@@ -100,6 +120,21 @@ const closing: Row[] = [
   ],
   ['Ingress: beside an HTTPRoute', [paths(['/admin/*'], office), openRoute], { '/admin/a': 503, '/': 200 }],
   ['HTTPRoute: a lookahead', [rules([guarded(expression('/admin(?!/login).*')), {}])], { '/admin/a': 500, '/a': 200 }],
+  [
+    'HTTPRoute: a star beside a prefix for one method',
+    [rules([guarded({ ...prefix('/admin'), method: 'POST' }), guarded(prefix('/admin/*')), {}])],
+    { '/admin/a': 500 },
+  ],
+  [
+    'HTTPRoute: a star beside a narrower expression',
+    [rules([guarded(expression('/admin(/|$)')), guarded(prefix('/admin/*')), {}])],
+    { '/admin/a': 500 },
+  ],
+  [
+    'HTTPRoute: alternatives in an exact path',
+    [rules([guarded({ path: { type: 'Exact', value: '/(a|b)' } }), {}])],
+    { '/a': 500, '/b': 500, '/c': 200 },
+  ],
   ['HTTPRoute: a star', [rules([guarded(prefix('/admin/*'))]), openRoute], { '/admin/a': 500, '/a': 200 }],
   ['HTTPRoute: beside an Ingress', [rules([guarded(prefix('/admin/*'))]), openIngress], { '/admin/a': 500, '/a': 200 }],
   [
@@ -182,9 +217,90 @@ const closing: Row[] = [
     [server([{ pathPrefix: '/admin', ipFilter }, { path: '/*' }], radix)],
     { '/admin/a': 503, '/a': 200 },
   ],
+  [
+    'HTTPServer: alternatives with RadixTree',
+    [server([{ pathRegexp: '^/api/(keys|users)', ipFilter }, { path: '/*' }], radix)],
+    { '/api/keys': 503, '/api/users': 503, '/a': 200 },
+  ],
 ];
 
 const served: Row[] = [
+  [
+    'Ingress: the same password in another spelling',
+    [
+      paths(
+        ['/admin/*'],
+        annotated(password, nginx('auth-secret', 'default/staff'), nginx('auth-secret-type', 'auth-file')),
+      ),
+      paths(['/'], password),
+    ],
+    { '/admin/a': 401 },
+  ],
+  [
+    'Ingress: the same authentication server with other settings',
+    [
+      paths(['/admin/*'], annotated(authServer, nginx('auth-response-headers', 'X-User'), nginx('auth-method', 'GET'))),
+      paths(['/'], authServer),
+    ],
+    { '/admin/a': 200 },
+  ],
+  [
+    'Ingress: the same list, and a firewall that only logs',
+    [paths(['/admin/*'], annotated(office, nginx('enable-modsecurity', 'true'))), paths(['/'], office)],
+    { '/admin/a': 403 },
+  ],
+  [
+    'Ingress: the same address with and without a length',
+    [
+      paths(['/a/*'], nginx('allowlist-source-range', '192.0.2.1')),
+      paths(['/'], nginx('allowlist-source-range', '192.0.2.1/32')),
+    ],
+    { '/a/a': 403 },
+  ],
+  ...[
+    "if ($request_method = 'OPTIONS') { return 204; }",
+    'if ($http_x_forwarded_proto = http) { return 301 https://$host; }',
+  ].map((text): Row => [`Ingress: ${text}`, [paths(['/a/*'], snippet(text)), openIngress], { '/a/a': 200 }]),
+  [
+    'HTTPRoute: a star beside its prefix, for the same method',
+    [rules([...['/admin', '/admin/*'].map((path) => guarded({ ...prefix(path), method: 'GET' })), {}])],
+    { '/admin/a': 400 },
+  ],
+  ...['^/admin/.*$', '/admin(/.*)?', '/admin(/|$)(.*)'].map((twin): Row => [
+    `HTTPRoute: a star beside ${twin}`,
+    [rules([guarded(prefix('/admin/*')), guarded(expression(twin)), {}])],
+    { '/admin/a': 400 },
+  ]),
+  [
+    'HTTPRoute: a redirect takes the requests',
+    [
+      rules([
+        guarded(prefix('/admin/*')),
+        { backendRefs: [], filters: [{ type: 'RequestRedirect', requestRedirect: { scheme: 'https' } }] },
+      ]),
+    ],
+    { '/admin/a': 302 },
+  ],
+  [
+    'HTTPServer: a star before its prefix, for the same method',
+    [server([...['/admin/*', '/admin'].map((pathPrefix) => ({ pathPrefix, methods: ['GET'], ipFilter })), {}])],
+    { '/admin/a': 403 },
+  ],
+  [
+    'HTTPServer: a star before its expression',
+    [server([{ path: '/admin/*', ipFilter }, { pathRegexp: '^/admin(/.*)?$', ipFilter }, {}])],
+    { '/admin/a': 403 },
+  ],
+  [
+    'HTTPServer: the same list for the whole server',
+    [server([{ pathPrefix: '/admin/*', ipFilter: ownAddresses }, {}], { ipFilter: ownAddresses })],
+    { '/admin/a': 200 },
+  ],
+  [
+    'HTTPServer: a leftover prefix with RadixTree',
+    [server([{ pathPrefix: '/admin/', ipFilter }, { path: '/admin/*', ipFilter }, { path: '/*' }], radix)],
+    { '/admin/a': 403, '/admins': 200 },
+  ],
   [
     'Ingress: both paths closed by a foreign login',
     [paths(['/admin', '/admin/*'], foreignLogin), openIngress],
@@ -268,10 +384,11 @@ const objectsOf = (row: Row): Fields[] => row[1].map((make, at) => make(hostOf(r
 
 const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${origin.port}` }] }] };
 const world = await startWorld({
-  operatorFlags: { 'ingress-ports': `${port},${securePort}` },
+  operatorFlags: { 'ingress-ports': `${port},${securePort}`, 'nginx-snippets': 'true' },
   manifests: {
     'all.yaml': manifest(
       ...service('app', origin.port),
+      { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'staff' }, stringData: { auth: 'ada:{PLAIN}secret' } },
       object('Filter', 'key', keyCheck),
       object('Filter', 'header', { kind: 'RequestAdaptor', header: { set: { 'X-Site': 'shop' } } }),
       object('Filter', 'limit', {

@@ -4,7 +4,7 @@
 import { afterAll, expect, it } from 'vitest';
 import { globalFilter, keyCheck, ourClass } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
-import { manifest, object, proxying } from '#test/support/fixtures/manifests.ts';
+import { manifest, object, pipeline, proxying } from '#test/support/fixtures/manifests.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -39,6 +39,11 @@ const route = (metadata: Fields): Fields => ({
 const exported = { uid: '7', resourceVersion: '9', generation: 2, finalizers: ['a.io/keep'], managedFields: [] };
 const ofNginx = { ingressClassName: 'nginx' };
 const certificates = nginx({ 'auth-tls-verify-client': 'on' });
+const commonName = nginx({ 'auth-tls-match-cn': 'CN=ada' });
+const toPipeline = (name: string) => {
+  const backend = { resource: { apiGroup: 'easegress.megaease.com', kind: 'Pipeline', name } };
+  return { rules: [{ host: 'HOST', http: { paths: [{ path: '/', pathType: 'Prefix', backend }] } }] };
+};
 const withCa = site({ metadata: { name: 'HOST-ca', annotations: nginx({ 'auth-tls-secret': 'ca' }) } }, '/other');
 
 /** The last column has the codes of the errors and warnings about the file and its first object. */
@@ -104,6 +109,25 @@ const rows: [title: string, objects: Fields[], status: number, codes: string][] 
     'AnnotationNotApplied',
   ],
   ['`auth-secret` beside another login', [annotated({ ...nginx({ 'auth-secret': 'staff' }), ...login })], 400, ''],
+  [
+    '`auth-secret` before a Pipeline with a login',
+    [annotated(nginx({ 'auth-secret': 'staff' }), toPipeline('locked'))],
+    400,
+    '',
+  ],
+  [
+    '`auth-secret` before an open Pipeline',
+    [annotated(nginx({ 'auth-secret': 'staff' }), toPipeline('app'))],
+    503,
+    'InvalidAnnotation',
+  ],
+  ['a name to match without a CA', [annotated(commonName)], 503, 'InvalidAnnotation'],
+  [
+    'a name to match while certificates are off',
+    [annotated({ ...commonName, ...nginx({ 'auth-tls-verify-client': 'off' }) })],
+    200,
+    '',
+  ],
   ['`auth-realm` alone', [annotated(nginx({ 'auth-realm': 'Staff' }))], 200, ''],
   ['certificates without a CA', [annotated(certificates)], 503, 'InvalidAnnotation'],
   ['certificates without a CA in the class nginx', [annotated(certificates, ofNginx)], 200, 'AnnotationNotApplied'],
@@ -124,6 +148,10 @@ const world = await startWorld({
       ...service('app', origin.port),
       object('Filter', 'key', keyCheck),
       proxying('app', origin.port),
+      pipeline('locked', [
+        { name: 'key', ...keyCheck },
+        { name: 'page', kind: 'ResponseBuilder', template: 'body: a' },
+      ]),
       ca,
       {
         apiVersion: 'gateway.networking.k8s.io/v1',

@@ -7,6 +7,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { meantPaths, missesRequests } from '#operator/compile/routes/literal-start.ts';
 import {
+  admitsNobody,
   bypassOf,
   expressionFor,
   lostRestriction,
@@ -47,7 +48,8 @@ export function closedStarts(read: Reader, at: IngressHost, found: Diagnostic[])
       if (!missesRequests(path.path) || path.challenge) return [];
       if (paths.includes(path) && matchOf(spec, path, hasRegexps).pathRegexp !== undefined) return [];
       const { texts, length } = meantPaths(path.path);
-      const lost = { texts, rank: length, restrictions: () => restrictionsOf(read, origin, spec, path.backend) };
+      const restrictions = () => restrictionsOf(read, origin, spec, path.backend);
+      const lost = { texts, rank: length, conditions: [], restrictions };
       const bypass = bypassOf(lost, served, budget);
       if (bypass === undefined) return [];
       const field = `spec.rules[${index}].http.paths[${path.index}].path`;
@@ -73,12 +75,12 @@ export function ingressPaths(read: Reader, host: string, own?: IngressHost): Ser
       return places.map(({ key, only }) => {
         const path = key.slice(key.indexOf(' ') + 1);
         const match = key.startsWith('Exact ') ? { path } : { pathPrefix: path };
-        return { title, ...ranked(match), isConditional: only !== undefined, restrictions: () => [] };
+        return { title, ...ranked(match), conditions: only === undefined ? [] : [only], restrictions: () => [] };
       });
     }
     const servedBy = (backend: IngressBackend) => ({
       title,
-      isConditional: false,
+      conditions: [],
       restrictions: () => restrictionsOf(read, origin, spec, backend),
     });
     const paths = hostsOfIngress(spec).get(host)?.paths ?? [];
@@ -108,5 +110,5 @@ function restrictionsOf(read: Reader, { namespace }: Origin, spec: IngressSpec, 
   const passed = [...(spec.filters ?? []), ...(backend.kind === 'Pipeline' ? [backend] : [])];
   const own = spec.nginx === null ? [] : accessAnnotations(spec.nginx, namespace);
   // The restriction of a closed Ingress is invalid, so nothing more is known about it.
-  return [...(spec.closed ? ['closed'] : own), ...restrictionsIn(read, namespace, passed)];
+  return [...(spec.closed ? [admitsNobody] : own), ...restrictionsIn(read, namespace, passed)];
 }

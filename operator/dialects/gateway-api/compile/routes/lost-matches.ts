@@ -6,6 +6,7 @@ import { type CellKind, levels, type Reader } from '#operator/compile/engine/gra
 import { objects } from '#operator/compile/engine/inputs.ts';
 import { meantPaths } from '#operator/compile/routes/literal-start.ts';
 import {
+  admitsNobody,
   bypassOf,
   expressionFor,
   lostRestriction,
@@ -52,10 +53,12 @@ export function closedMatches(
   let others: readonly ServedPath[] | undefined;
   return matchesOf(route).lost.flatMap(({ rule, field, type, value, conditions }) => {
     const { texts, length } = meantPaths(value, type === 'RegularExpression');
-    const exact = type === 'Exact' ? texts.find((text) => text.kind === 'exact') : undefined;
+    // A single path without a pattern has two texts: itself, and what is below it.
+    const exact = type === 'Exact' && texts.length === 2 ? texts.find((text) => text.kind === 'exact') : undefined;
     const lost = {
       texts: exact === undefined ? texts : [exact],
       rank: exact !== undefined ? Infinity : type === 'RegularExpression' ? expressionRank : length,
+      conditions: conditionTexts(conditions),
       restrictions: () => restrictionsOf(read, route, rule),
     };
     const bypass = bypassOf(lost, () => (others ??= served()), budget);
@@ -126,21 +129,28 @@ export function pathsOfRoute(read: Reader, key: string, expressionRank: number):
   const route = read.get(objects, key)?.object;
   if (route?.kind !== 'HTTPRoute' && route?.kind !== 'GRPCRoute') return [];
   return matchesOf(route).matches.map(({ rule, field, conditions }) => {
-    const { path, pathPrefix, pathLength = expressionRank, methods, headers, queries } = conditions;
+    const { path, pathPrefix, pathLength = expressionRank } = conditions;
+    const redirects = route.spec.rules[rule]?.filters.some(({ type }) => type === 'RequestRedirect') === true;
     return {
       title: `\`${field}\` of ${titleOf(route)}`,
       texts: textsOf(conditions),
       rank: path === undefined ? (pathPrefix?.replace(/\/$/, '').length ?? pathLength) : Infinity,
-      isConditional: methods.length + headers.length + queries.length > 0,
-      restrictions: () => restrictionsOf(read, route, rule),
+      conditions: conditionTexts(conditions),
+      restrictions: () => (redirects ? [admitsNobody] : restrictionsOf(read, route, rule)),
     };
   });
+}
+
+function conditionTexts({ methods, headers, queries }: Match['conditions']): string[] {
+  return Object.entries({ methods, headers, queries }).flatMap(([field, list]) =>
+    list.map((one) => JSON.stringify([field, one])),
+  );
 }
 
 function textsOf({ path, pathPrefix, pathRegexp = '' }: Match['conditions']): PathText[] {
   if (path !== undefined) return [plainText('exact', path)];
   if (pathPrefix !== undefined) return segmentTexts(pathPrefix);
-  const source = pathRegexp.replace(/^\^\(\?:\^?(.*)\)\$$/s, '$1').replace(/^\^/, '');
+  const source = pathRegexp.replace(/^\^\(\?:\^?(.*?)(?:(?<!\\)\$)?\)\$$/s, '$1').replace(/^\^/, '');
   const text = regexpText(`^${source}$`);
   return [text.kind === 'pattern' ? { ...text, start: certainStart(source) } : text];
 }
@@ -154,7 +164,7 @@ function restrictionsOf(read: Reader, { namespace, spec }: RouteObject, index: n
   // A rule without a backend or a redirect refuses everybody.
   const isBlock = rule.fault === null && backendRefs.length + filters.length === 0;
   return [
-    ...(isBlock || rule.unread?.hasInvalidCheck === true ? ['closed'] : []),
+    ...(isBlock || rule.unread?.hasInvalidCheck === true ? [admitsNobody] : []),
     ...all.flatMap(({ externalAuth }) => (externalAuth === undefined ? [] : JSON.stringify([namespace, externalAuth]))),
     // What the filter of another controller does is unknown.
     ...extensions.flatMap(({ kind, name }) => (kind === 'Pipeline' || kind === 'Filter' ? [] : `${kind} ${name}`)),

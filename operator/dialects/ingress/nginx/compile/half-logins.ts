@@ -1,6 +1,7 @@
 // Finds a password or client certificate that an Ingress asks for with only one of the two annotations that it needs.
 // ingress-nginx ignores such an annotation, so in its class the paths are served with a warning. Otherwise they are closed.
 
+import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { guardsOf } from '#operator/compile/routes/route-checks.ts';
 import { classCover } from '#operator/dialects/ingress/compile/attached.ts';
@@ -30,8 +31,10 @@ export function halfLogins(read: Reader, namespace: string, spec: IngressSpec, t
     report('auth-secret', 'asks for no password without `auth-type`', 'set `auth-type: basic`');
   // With passthrough, the backend checks the certificates.
   if (valueOf('auth-tls-secret') !== '' || route.passthrough !== 'never') return found;
+  const mode = valueOf('auth-tls-verify-client');
+  if (/^(?:off|false|no|0)$/i.test(mode)) return found;
   // As in ingress-nginx, an unknown value means `on`.
-  const isOn = !/^(?:|off|false|no|0|optional.*)$/i.test(valueOf('auth-tls-verify-client'));
+  const isOn = mode !== '' && !/^optional/i.test(mode);
   if (isOn || valueOf('auth-tls-match-cn') !== '') {
     const key = isOn ? 'auth-tls-verify-client' : 'auth-tls-match-cn';
     report(key, 'checks no certificate without a CA', 'name the Secret of the CA in `auth-tls-secret`');
@@ -39,11 +42,16 @@ export function halfLogins(read: Reader, namespace: string, spec: IngressSpec, t
   return found;
 }
 
-/** Whether a filter of the class or of the Ingress authenticates all of its requests. */
+/** Whether a filter of the class, of the Ingress or of its backends authenticates all of its requests. */
 function passesLogin(read: Reader, namespace: string, spec: IngressSpec): boolean {
   const attached = [
     ...classCover(read, spec).map(({ key }) => parseKey(key)),
     ...(spec.filters ?? []).map((reference) => ({ ...reference, namespace })),
   ];
-  return attached.some((object) => guardsOf(read, object).some(({ identifies }) => identifies === true));
+  const hasLogin = (object: Origin): boolean => guardsOf(read, object).some(({ identifies }) => identifies === true);
+  const backends = [spec.defaultBackend ?? [], ...spec.rules.map(({ paths }) => paths.map(({ backend }) => backend))];
+  return (
+    attached.some(hasLogin) ||
+    backends.flat().every((backend) => backend.kind === 'Pipeline' && hasLogin({ ...backend, namespace }))
+  );
 }
