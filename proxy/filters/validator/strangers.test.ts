@@ -26,6 +26,9 @@ describe('a condition on the token of a job', () => {
     [github, 'sub', '^repo:corp'],
     [github, 'sub', '^repo:corp/?'],
     [github, 'sub', '^repo:corp.*/shop:'],
+    [github, 'sub', '^repo:corp/*'],
+    [github, 'sub', '^repo:(corp)+/'],
+    [github, 'sub', '^repo:corp[.-z]'],
     [github, 'sub', '^repo:corp/|:ref:refs/heads/main$'],
     [github, 'sub', '^repo:(corp|\\w+)/'],
     [github, 'sub', '^(repo:corp/)?'],
@@ -57,6 +60,7 @@ describe('a condition on the token of a job', () => {
     [github, 'sub', '^repo:corp/a:.*|^repo:labs\\/b:'],
     [github, 'sub', '(?i)^(?:repo:corp/a|repo:labs/b):'],
     [github, 'sub', '^repository_owner_id:12:'],
+    [github, 'sub', '^repo:corp[-_]labs/'],
     [github, 'repository', '^corp/'],
     [github, 'repository_owner', '^(corp|labs)$'],
     [github, 'workflow_ref', '^corp/shop/'],
@@ -64,6 +68,8 @@ describe('a condition on the token of a job', () => {
     [gitlab, 'sub', '^project_path:corp/'],
     [gitlab, 'sub', '^(12|34)$'],
     [gitlab, 'namespace_path', '^corp(/|$)'],
+    [gitlab, 'namespace_path', '^corp(/[^/]+)*$'],
+    [gitlab, 'project_path', '^corp(/[^/]+)+$'],
     [gitlab, 'email', '@corp\\.example$'],
     [gitlab, 'groups_direct', ['corp']],
     [terraform, 'sub', '^organization:corp:'],
@@ -75,6 +81,12 @@ describe('a condition on the token of a job', () => {
     ['https://ci.corp.example', 'sub', ':environment:production$'],
     ['https://accounts.google.com', 'hd', ['corp.example']],
   ])('keeps them out at %s with %s %j', (...row) => expect(keepsStrangersOut(...row)).toBe(true));
+
+  it("is not needed if the issuer sets the audience to the job's owner", () => {
+    const isOpen = (path: string, audiences: string[]) =>
+      openTokenSourceOf({ issuer: `https://api.pulumi.com${path}`, audiences }, 'jwt') !== null;
+    expect([isOpen('/oidc', ['corp']), isOpen('/oidc', []), isOpen('/oidc/v2', ['corp'])]).toEqual([false, true, true]);
+  });
 
   it('is judged quickly if the pattern has many alternatives', () => {
     expect(keepsStrangersOut(github, 'sub', `^repo:corp/${'(a|b|c)'.repeat(100)}`)).toBe(true);

@@ -10,6 +10,14 @@ const openHosts =
 const personalTenant = /^\/(?:consumers|9188040d-6c67-4c5b-b112-36a304b66dad)\//i;
 /** These keys at Google belong to one service account, or to Firebase, whose tokens name one project as their audience. */
 const serviceAccountKeys = /^https:\/\/www\.googleapis\.com\/(?:service_accounts|robot)\//;
+/** This issuer sets the audience to the job's organisation. Tokens with a chosen audience come from `/oidc/v2`. */
+const issuerWithOwnAudience = 'https://api.pulumi.com/oidc';
+
+interface TokenSource {
+  readonly issuer?: string | undefined;
+  readonly jwksUrl?: string | undefined;
+  readonly audiences?: readonly unknown[];
+}
 
 function isOpenHost(host: string): boolean {
   return openHosts.test(host) || jobIssuers.has(host);
@@ -39,10 +47,11 @@ export function openIssuerOf(issuer: string): string | null {
  * set, and otherwise `jwksUrl` does. `path` is the place of these two fields in the filter.
  */
 export function openTokenSourceOf(
-  { issuer = '', jwksUrl = '' }: { readonly issuer?: string | undefined; readonly jwksUrl?: string | undefined },
+  { issuer = '', jwksUrl = '', audiences = [] }: TokenSource,
   path: string,
 ): OpenProvider | null {
   if (issuer === '' && serviceAccountKeys.test(jwksUrl)) return null;
+  if (issuer === issuerWithOwnAudience && audiences.length > 0) return null;
   const host = issuer === '' ? sharedKeysOf(jwksUrl) : openIssuerOf(issuer);
   if (host === null) return null;
   const hasTenants = issuer === '' && isSharedEntraHost(host);

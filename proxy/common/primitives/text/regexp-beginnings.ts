@@ -29,16 +29,22 @@ function alternatives(tokens: string[]): string[] {
     }
     const once = token.startsWith('(') ? alternatives(tokens) : textsOf(token);
     const repeated = /^(?:[*+?]|\{\d)/.test(tokens.at(-1) ?? '') ? tokens.pop() : undefined;
-    current = joined(current, repeated === undefined ? once : repeated.startsWith('?') ? ['', ...once] : [marks.rest]);
+    current = joined(current, repeated === undefined ? once : repetitions(once, repeated));
   }
   const all = [...finished, ...current];
   return all.length > maxTexts ? [marks.rest] : all;
 }
 
+function repetitions(once: readonly string[], operator: string): string[] {
+  if (operator.startsWith('?')) return ['', ...once];
+  if (operator.startsWith('{')) return [marks.rest];
+  return [...(operator.startsWith('*') ? [''] : []), ...joined(once, [marks.rest])];
+}
+
 function textsOf(token: string): string[] {
   if (token === '^' || token === '\\A') return [marks.start];
   if (token === '$' || token === '\\z') return [marks.end];
-  if (/^\[[\w/@:.]+\]$/.test(token)) return token.slice(1, -1).split('');
+  if (/^\[-?[\w/@:.]+-?\]$/.test(token)) return token.slice(1, -1).split('');
   return /^(?:[^.]|\\\W)$/s.test(token) ? [token.slice(-1)] : [marks.rest];
 }
 
