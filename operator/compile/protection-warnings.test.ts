@@ -116,6 +116,18 @@ describe('the flow of a pipeline', () => {
     ['an address check of the response', 'hide proxy', ['proxy', 'hide'], []],
     ['a header that only the office gets', 'debug proxy', ['proxy', 'debug'], []],
     ['an error page for outsiders', 'sorry proxy', [jump('proxy', { '': 'END', serverError: 'sorry' }), 'sorry'], []],
+    [
+      'errors that only the office sees',
+      'office proxy',
+      [jump('proxy', { '': 'END', failureCode: 'office' }), 'office'],
+      [],
+    ],
+    [
+      'an address check after successes and errors',
+      'office proxy',
+      [jump('proxy', { failureCode: 'office' }), 'office'],
+      lost,
+    ],
     ['a rate limit after the server', 'limit proxy', ['proxy', 'limit'], late],
     ['a rate limit that it does not name', 'limit proxy', ['proxy'], ['FilterNeverRuns filters[0]']],
     [

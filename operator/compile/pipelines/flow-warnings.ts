@@ -1,9 +1,10 @@
 // Finds filters of a Pipeline or GlobalFilter that never run, that can only refuse a request after a server has received
-// it, or that read a namespace that no node uses. If such a filter authenticates or checks addresses, that is an error. Also collects the
-// warnings about misplaced filters and changing cache keys.
+// it, or that read a namespace that no node uses. If such a filter authenticates or checks addresses, that is an error.
+// Also collects the warnings about misplaced filters and changing cache keys.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { copiesIn } from '#proxy/common/contract/units/copies.ts';
+import { nodeName, successPath } from '#proxy/common/contract/units/flow.ts';
 import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
@@ -44,6 +45,7 @@ export function flowWarnings({ flow, names, filters, stage }: WrittenPipeline, {
     }
     // An `afterPipeline` also sees the namespaces of the routes' pipelines.
     const unknown = stage === 'after' ? [] : unknownNamespaces(filters.get(name), namespaces, { object, path: at });
+    if (hidesErrors(name, flow, filters)) return unknown;
     const isLost = visits.every((visit) => isLateAuthentication(visit, all));
     if (!isLost && !visits.every(isLateGuard)) return [...unknown, ...idleCaches(visits, all, { object, path: at })];
     const remedy = stage === 'after' ? 'move it to `beforePipeline`' : 'run it before the filter that calls the server';
@@ -92,6 +94,15 @@ function checksClients(filter: KnownFilter | undefined): boolean {
 
 function checksAddresses(filter: KnownFilter | undefined): boolean {
   return filter?.schema.checksAddresses?.(filter.spec) === true;
+}
+
+/** Whether it is an address check for failed calls only, which shows their errors to the office and hides them from others. */
+function hidesErrors(name: string, flow: FlowContent, filters: Filters): boolean {
+  if (!checksAddresses(filters.get(name)) || namesIn([...successPath(flow)]).includes(name)) return false;
+  const afterFailures = flow
+    .filter(({ filter }) => filters.get(filter)?.schema.role === 'forwarder')
+    .flatMap(({ jumpIf }) => Object.entries(jumpIf).flatMap(([result, target]) => (result === '' ? [] : target)));
+  return flow.some((node) => node.filter === name && afterFailures.includes(nodeName(node)));
 }
 
 /** Whether a fixed response, such as a maintenance page, keeps all requests from the servers of the pipeline. */

@@ -7,8 +7,8 @@ const refusing =
   /(?:^|[;{}])\s*(?:deny|internal|return|include|(?:auth|limit|ssl)_\w+|\w+_by_lua\w*|modsecurity\w*)\b/m;
 /** Those among them that only set TLS versions and ciphers, or a speed. */
 const harmless = /^(?:ssl_(?:protocols|ciphers|prefer_server_ciphers)|limit_rate(?:_after)?)$/;
-/** A fixed text, and redirects for good. A redirect to a login page is a temporary one. */
-const harmlessStatuses: ReadonlySet<string> = new Set(['200', '301', '308']);
+/** A fixed text, an empty response as for preflights, and redirects for good. A redirect to a login page is a temporary one. */
+const harmlessStatuses: ReadonlySet<string> = new Set(['200', '204', '301', '308']);
 /** The variables that describe the URL, and so say nothing about the client. */
 const ofUrl = /^\$(?:host|http_host|server_name|server_port|scheme|https|uri|request_uri)$/;
 

@@ -6,12 +6,16 @@ import { nginxPrefix } from '../nginx/annotations/catalogue.ts';
 import { resemblesFilters } from './filters-annotation.ts';
 import { isOff, restrictionOfNginx, splitAnnotation } from './misspelt-annotations.ts';
 
+/** Limits admit everybody, and the defaults for client certificates are no weaker than these values. */
+const keepsNobodyOut = /^(?:limit-|auth-tls-verify-depth: [1-9]|auth-tls-verify-client: optional)/;
+
 /** Returns what to do if it restricts access, and otherwise null. */
 export function strayRestriction({ name, value }: Stray, annotations: RawObject['annotations']): string | null {
   if (value === undefined) return `put \`${name}\` below \`spec\``;
   // A copy that is left over, or that a YAML anchor holds, loses nothing.
-  if (Object.hasOwn(annotations, name) || isOff(name, value)) return null;
+  const isCopy = [name, name.replace('/whitelist-', '/allowlist-')].some((one) => Object.hasOwn(annotations, one));
   const { key, isMeantForUs } = splitAnnotation(name);
+  if (isCopy || isOff(name, value) || keepsNobodyOut.test(`${key}: ${value}`)) return null;
   const isKnown = restrictionOfNginx(key, false) !== null || /^(?:allow|block)-ips$/.test(key);
   const restricts =
     (isKnown && (isMeantForUs || name.startsWith(nginxPrefix))) ||

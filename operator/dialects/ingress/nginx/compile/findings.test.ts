@@ -100,6 +100,8 @@ describe('verdicts on annotations of ingress-nginx', () => {
         ['if ($uri ~ "^/old$") { return 308 /new; }', false],
         ['location = /robots.txt { return 200 "User-agent: *; deny all"; }', false],
         ["if ($request_method = 'OPTIONS') { return 200; }", false],
+        ["if ($request_method = 'OPTIONS') { add_header Access-Control-Max-Age 600; return 204; }", false],
+        ['if ($cookie_session = "") { return 204; }', true],
         ['ssl_protocols TLSv1.2 TLSv1.3; limit_rate 500k;', false],
         ['return 302 https://login.example;', true],
         ['return https://login.example;', true],
