@@ -1,6 +1,6 @@
 // Finds the values from requests and responses that a template prints into the field `url` of its output. Their `?` and `#`
-// are escaped, so that an ID such as `8#` cannot cut off the rest of the URL. Their slashes stay, because a value may be
-// a path on purpose, and only get a warning.
+// are escaped, so that an ID such as `8#` cannot cut off the rest of the URL, and so are `&` and `+` in the value of a
+// parameter. Their slashes stay, because a value may be a path on purpose, and only get a warning.
 
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { positionOf } from '../errors.ts';
@@ -24,6 +24,8 @@ const cleaners =
   /^(?:urlJoin|len|int|int64|atoi|float64|add1?|sub|mul|div|mod|m(?:ax|in)|eq|ne|not|empty|b32enc|\w+sum|date\w*)$/;
 /** These functions copy their constant arguments into the result. */
 const printers = /^(?:printf?|join|replace|(?:mustR|r)egexReplaceAll\w*|default|ternary)$/;
+/** The result of these functions is still the same piece of a URL. A command without a function has the name ``. */
+const keepsUrlText = /^(?:|printf?|s?quote|toJson|toString|trim\w*|lower|upper)$/;
 const regexFunctions = /^(?:mustR|r)egex/;
 
 /** Also matches the backslash of `\x23`, which YAML would turn into `#` inside double quotes. */
@@ -50,7 +52,22 @@ type Origin = {
   readonly hasOwnPlus?: boolean;
   /** Set if the template has joined values with constant parts of a URL, as in `printf "/users/%s" .id`. */
   readonly parts?: readonly (Command | Operand)[];
+  /** Set if the template has joined values with constant parts of a query, as in `printf "q=%s&n=1" .q`. */
+  readonly joined?: readonly JoinedValue[] | undefined;
 } | null;
+
+interface JoinedValue {
+  readonly input: Command | Operand;
+  /** The joined text up to the value, with `\0` for each earlier value. */
+  readonly before: string;
+  readonly hasOwnPlus: boolean;
+}
+
+/** An operand of a command, or the result of the previous command. */
+interface Argument {
+  readonly input: Command | Operand;
+  readonly origin: Origin;
+}
 
 const escaped: Origin = { field: '', form: 'escaped', hasOwnPlus: true };
 
@@ -69,25 +86,45 @@ interface PrintedValue {
 
 export function urlEscapes(tree: Tree): Escapes {
   const escapes = new Map<Command | Operand, (text: string) => string>();
-  const escape = (text: string): string => text.replace(endsPath, encodeURIComponent);
+  const add = (part: Command | Operand, outer: Escape): void => {
+    const inner = escapes.get(part);
+    escapes.set(part, inner === undefined ? outer : (text) => outer(inner(text)));
+  };
   for (const { origin, action, before, isFollowed } of new ValueTracker(tree).valuesIn(tree.root, 'root', '')) {
+    const { parts, joined, hasOwnPlus = false } = origin;
     const last = action.commands.at(-1);
-    if (origin.parts !== undefined || last === undefined) {
-      for (const part of origin.parts ?? []) escapes.set(part, escape);
-    } else if (before.includes('?')) {
-      const special = origin.hasOwnPlus === true ? endsParameter : changesParameter;
-      const isInValue = inParameterValue.test(before);
-      // After a value, as in `?limit=10{{ $more }}`, text that starts with `&` adds parameters on purpose.
-      const isValue = (text: string): boolean => before.endsWith('=') || (isInValue && !text.startsWith('&'));
-      escapes.set(last, (text) => text.replace(isValue(text) ? special : /#/g, encodeURIComponent));
+    if (last === undefined) continue;
+    for (const part of parts ?? []) add(part, pathEscape);
+    for (const value of joined ?? []) add(value.input, queryEscape(before + value.before, value.hasOwnPlus));
+    if (before.includes('?')) {
+      // The template's own `&` separates parameters, unless the joined text is one value, as in `?filter={{ … }}`.
+      const isOneValue = joined === undefined || (parts === undefined && before.endsWith('='));
+      add(last, queryEscape(isOneValue ? before : '', hasOwnPlus));
+    } else if (parts !== undefined) {
+      continue;
     } else if (isFollowed || before.endsWith('/') || origin.form === 'path') {
-      escapes.set(last, escape);
+      add(last, pathEscape);
     } else if (before !== '') {
       // A link to the next page, as in `/api{{ .next }}`, brings its own query. So does a value that is the whole URL.
-      escapes.set(last, (text) => (/^[/?]/.test(text) ? text : escape(text)));
+      add(last, (text) => (/^[/?]/.test(text) ? text : pathEscape(text)));
     }
   }
   return escapes;
+}
+
+type Escape = (text: string) => string;
+
+function pathEscape(text: string): string {
+  return text.replace(endsPath, encodeURIComponent);
+}
+
+/** `before` is the URL up to the value. */
+function queryEscape(before: string, hasOwnPlus: boolean): Escape {
+  const special = hasOwnPlus ? endsParameter : changesParameter;
+  const isInValue = inParameterValue.test(before);
+  const startsValue = /[?&].*=$/s.test(before);
+  // After a value, as in `?limit=10{{ $more }}`, text that starts with `&` adds parameters on purpose.
+  return (text) => text.replace(startsValue || (isInValue && !text.startsWith('&')) ? special : /#/g, encodeURIComponent);
 }
 
 /** Returns a warning about the first value that can add segments to the path, or null if there is none. */
@@ -169,16 +206,16 @@ class ValueTracker {
     return commands.reduce<Origin>((piped, { operands }, index) => {
       const [first] = operands;
       const name = first?.kind === 'function' ? first.name : '';
-      const all = [
-        ...operands.map((one) => [one, this.ofOperand(one, dot)] as const),
-        [commands[index - 1], piped] as const,
-      ].flatMap(([input, origin]) => (input === undefined || origin === null ? [] : [{ input, origin }]));
+      const previous = commands[index - 1];
+      const given: Argument[] = operands.map((input) => ({ input, origin: this.ofOperand(input, dot) }));
+      if (previous !== undefined) given.push({ input: previous, origin: piped });
+      const all = given.flatMap(({ input, origin }) => (origin === null ? [] : [{ input, origin }]));
       if (queryEscapers.test(name)) return escaped;
       if (cleaners.test(name)) return null;
       const hasOwnPlus = all.some((one) => one.origin.hasOwnPlus) || printsConstant(name, operands, /\+/);
       const inputs = all.filter((one) => one.origin.form !== 'escaped');
       if (inputs[0] === undefined) return hasOwnPlus ? escaped : null;
-      const origin = { ...inputs[0].origin, hasOwnPlus };
+      const origin = { ...inputs[0].origin, hasOwnPlus, joined: joinedValues(name, given) };
       if (splitters.test(name)) return origin.form === 'path' ? { ...origin, form: 'value' } : origin;
       const form = regexFunctions.test(name) && origin.form === 'value' ? 'chosen' : origin.form;
       return printsUrlText(name, operands)
@@ -195,6 +232,38 @@ class ValueTracker {
     if (operand.kind !== 'variable') return null;
     return fieldIn(operand.slot === 0 ? this.dollar : (this.variables[operand.slot] ?? null), operand.names);
   }
+}
+
+/** The values in the result of a command that has joined them with parts of a query. `given` starts with the function. */
+function joinedValues(name: string, given: readonly Argument[]): readonly JoinedValue[] | undefined {
+  if (!keepsUrlText.test(name)) return undefined;
+  if (!/^printf?$/.test(name)) return given.find(({ origin }) => origin?.joined !== undefined)?.origin?.joined;
+  const pieces = name === 'print' ? given.slice(1) : piecesOfFormat(given.slice(1));
+  const joined: JoinedValue[] = [];
+  let before = '';
+  for (const piece of pieces) {
+    const { input, origin } = typeof piece === 'string' ? { input: null, origin: null } : piece;
+    if (input !== null && origin !== null && origin.form !== 'escaped') {
+      const values = origin.joined ?? [{ input, before: '', hasOwnPlus: origin.hasOwnPlus === true }];
+      joined.push(...values.map((value) => ({ ...value, before: before + value.before })));
+    }
+    before += typeof piece === 'string' ? piece : (constantText(piece) ?? '\0');
+  }
+  return /[?&=]/.test(before) || given.some(({ origin }) => origin?.joined !== undefined) ? joined : undefined;
+}
+
+/** The texts and arguments that `printf` prints, in order. An argument that is not printed as text counts as `\0`. */
+function piecesOfFormat([format, ...values]: readonly Argument[]): (string | Argument)[] {
+  let next = 0;
+  return ((format && constantText(format)) ?? '').split(/(%[^a-z%]*[a-z%])/i).map((piece, index) => {
+    if (index % 2 === 0 || piece === '%%') return piece;
+    next = Number(/\[(\d+)\]/.exec(piece)?.[1] ?? next + 1);
+    return (/^%[^.]*[svq]$/.test(piece) ? values[next - 1] : undefined) ?? '\0';
+  });
+}
+
+function constantText({ input }: Argument): string | undefined {
+  return 'kind' in input && input.kind === 'constant' ? String(input.value) : undefined;
 }
 
 /** Whether the result of a function contains a path or a query that the template has written. */
