@@ -36,6 +36,8 @@ it.each([
   ['gt .a .b', '"2030-01-01"', '"2030"', 'true'],
   ['lt .a .b', '"1.10.0"', '"1.9.0"', 'true'],
   ['lt .a .b', '""', '"0"', 'true'],
+  ['lt .a .b', '"a,b"', '"b"', 'true'],
+  ['lt .a .b', '"2029-12-31 10:00:00,5"', '"2030"', 'true'],
   // `eq` compares texts as texts, the 0 of a body is true, and only steps have stricter functions.
   ['eq .a .b', '"007"', '"7"', 'false'],
   ['eq .a "7"', '7', '0', 'true'],
@@ -48,6 +50,14 @@ it.each([
 
 it.each(['""', '"."', '"1,000"', '"0x10"'])('refuses to order a number against %s', (text) => {
   expect(() => render('{{ gt .a .b }}', `{"a": ${text}, "b": 500}`)).toThrow('text that is not a number');
+});
+
+it.each([
+  ['1,000', '900'],
+  ['900', '1.000,50'],
+  ['9,5', '10,5'],
+])('refuses to order the amounts "%s" and "%s" as texts', (a, b) => {
+  expect(() => render('{{ lt .a .b }}', JSON.stringify({ a, b }))).toThrow('a number with a comma');
 });
 
 it('orders numbers as exact arithmetic does, however they are written', async () => {

@@ -125,11 +125,18 @@ function isEqual(a: unknown, b: unknown): boolean {
   return a === b;
 }
 
+/** Also matches `1,000.50` and `1.000,50`. As texts, both would be less than `900`. */
+const amount = /^\s*[-+]?\d[\d.,]*\s*$/;
+
 /** Negative if `a` comes first, and NaN if one is NaN. Texts that both spell a number are ordered by value. */
 function orderOf(a: unknown, b: unknown): number {
   const order = compareNumbers(numberIn(a), numberIn(b));
   if (order !== null) return order;
-  if (typeof a === 'string' && typeof b === 'string') return compareTexts(a, b);
+  if (typeof a === 'string' && typeof b === 'string') {
+    if (amount.test(a) && amount.test(b) && (a + b).includes(','))
+      throw new TypeFault('cannot order a number with a comma, which may separate thousands or decimals');
+    return compareTexts(a, b);
+  }
   if ([a, b].some(isNumber) && [a, b].some((value) => typeof value === 'string'))
     throw new TypeFault('cannot order a number against text that is not a number');
   throw incomparable(a, b);
