@@ -11,7 +11,7 @@ import type { AiGatewaySpec } from '../schema.ts';
 /** US dollars; null if the price is unknown. */
 export type CostOf = (target: Target, requestedModel: string, tokens: Tokens) => number | null;
 type Rate = ModelPrice[string];
-type Rates = Readonly<Partial<Record<'input' | 'output' | 'cacheRead' | 'cacheWrite', Rate>>>;
+type Rates = Readonly<Partial<Record<'input' | 'output' | 'cacheRead' | 'cacheWrite' | 'thousandCalls', Rate>>>;
 
 export async function loadPrices({ providers, models, providerName }: AiGatewaySpec): Promise<CostOf> {
   const targets = models.flatMap((model) => [...model.targets, ...model.fallback]);
@@ -32,8 +32,9 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
         output_mtok: output,
         cache_read_mtok: cacheRead,
         cache_write_mtok: cacheWrite,
+        requests_kcount: thousandCalls,
       } = found;
-      rates = { input, output, cacheRead, cacheWrite };
+      rates = { input, output, cacheRead, cacheWrite, thousandCalls };
       known.set(key, rates);
     }
     return costOf(rates, tokens);
@@ -64,11 +65,13 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
   };
 }
 
-function costOf({ input, output, cacheRead = input, cacheWrite = input }: Rates, tokens: Tokens): number | null {
+function costOf(rates: Rates, tokens: Tokens): number | null {
+  const { input, output, cacheRead = input, cacheWrite = input, thousandCalls } = rates;
   if (input === undefined) return null;
   // The size of the input selects one tier for all tokens.
   const tierPrice = (rate: Rate = 0): number =>
     typeof rate === 'number' ? rate : (rate.tiers.findLast(({ start }) => tokens.input > start)?.price ?? rate.base);
   const cached = tokens.cacheRead * tierPrice(cacheRead) + tokens.cacheWrite * tierPrice(cacheWrite);
-  return (tokens.uncached * tierPrice(input) + cached + tokens.output * tierPrice(output)) / 1e6;
+  const ofTokens = tokens.uncached * tierPrice(input) + cached + tokens.output * tierPrice(output);
+  return ofTokens / 1e6 + tierPrice(thousandCalls) / 1000;
 }
