@@ -53,6 +53,8 @@ import { StoredTotals } from '#proxy/limits/usage/stored-totals.ts';
 import type { Timer } from '#proxy/common/process/clock.ts';
 
 export interface RuntimeSettings {
+  /** Names this proxy in live states. */
+  readonly instanceId?: string;
   /** `` = nothing is kept on disk. */
   readonly stateDir: string;
   readonly portOffset: number;
@@ -144,6 +146,7 @@ class MainRuntime implements Runtime {
   readonly unread = new UnreadUnits((name) => this.units.accepted.get(name));
   readonly former = new FormerUnits(this.units, () => this.unread.outdated);
   readonly states = new LiveStates({
+    proxy: () => this.settings.instanceId ?? 'proxy',
     ofThreads: () => this.threads.states(),
     unit: (name) => this.units.accepted.get(name),
   });

@@ -57,13 +57,13 @@ export const reportedState = z.object({
   subject: text,
   state: text,
   degraded: z.boolean(),
-  /** From the first proxy in `hosts`, unless it is made from `figures`. */
+  /** If it only holds for some of the proxies, it begins with their number. */
   reason: text,
   /** Proxies of 0.11.0 send none. */
   figures: stateFigures.optional(),
   until: z.iso.datetime().nullable(),
   proxies: z.number().int().positive(),
-  /** Host names of the first few of them. */
+  /** The names of the first few of them. Proxies of 0.11.0 send their host names. */
   hosts: z.array(name).max(maxNamedProxies),
 });
 export type ReportedState = z.infer<typeof reportedState>;
@@ -79,7 +79,9 @@ export type StatesPage = z.infer<typeof statesPage>;
 export function joinStates(a: ReportedState, b: ReportedState): ReportedState {
   const proxies = a.proxies + b.proxies;
   const joined = { ...a, proxies, hosts: [...a.hosts, ...b.hosts].slice(0, maxNamedProxies) };
-  const figures = a.figures && b.figures ? addFigures(a.figures, b.figures) : (a.figures ?? b.figures);
+  // Of two different texts the first is kept, with the number of the proxies for which it holds.
+  const firstText = a.reason === b.reason ? undefined : { parts: [a.reason], proxies: a.proxies };
+  const figures = a.figures && b.figures ? addFigures(a.figures, b.figures) : (a.figures ?? b.figures ?? firstText);
   if (figures === undefined) return joined;
   const scope = figures.proxies < proxies ? `at ${figures.proxies} of these proxies, ` : '';
   return { ...joined, figures, reason: shortened(scope + reasonOf(figures.parts), maxStateText) };

@@ -15,7 +15,9 @@ it.each([
   [[refused(17, 9), older, refused(43, 2)], 'at 2 of these proxies, 60 refused, the last 2 s ago'],
   [[refused(17, 9), stored(1, 1024)], 'at 1 of these proxies, 17 refused, the last 9 s ago'],
   [[reasonWithFigures('90 % of the CPU'), reasonWithFigures('95 %')], 'at 1 of these proxies, 90 % of the CPU'],
-  [[{ reason: 'status 503' }, { reason: 'timeout' }], 'status 503'],
+  [[{ reason: 'status 503' }, { reason: 'timeout' }], 'at 1 of these proxies, status 503'],
+  [[{ reason: 'timeout' }, { reason: 'timeout' }], 'timeout'],
+  [[{ reason: 'timeout' }, { reason: 'timeout' }, { reason: 'status 503' }], 'at 2 of these proxies, timeout'],
 ])('%#: merges the reasons of several proxies', (reasons, expected) => {
   expect(reasons.map(stateOf).reduce(joinStates)).toMatchObject({ reason: expected, proxies: reasons.length });
 });

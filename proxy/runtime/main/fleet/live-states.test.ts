@@ -16,10 +16,15 @@ const ejected = {
 function statesOf(ofThreads: readonly UnitState[]): LiveStates {
   const origins = [{ kind: 'Pipeline', namespace: 'shop', name: 'web' }];
   return new LiveStates({
+proxy: () => 'edge-1',
     ofThreads: () => Promise.resolve(ofThreads),
     unit: (name) => ({ kind: 'upstream', name, hash: '', origins, content: { title: 'main' } }),
   });
 }
+
+it('names the proxy, not its machine', async () => {
+  expect(await statesOf([ejected]).collect()).toMatchObject([{ hosts: ['edge-1'] }]);
+});
 
 it('reports a state from several threads once, with its object, end and reason', async () => {
   const states = await statesOf([

@@ -1,7 +1,6 @@
 // Collects the live states of a proxy from its data threads and from parts of the main thread, and adds the objects that
 // they belong to.
 
-import { hostname } from 'node:os';
 import {
   maxStateText,
   mostUrgent,
@@ -13,6 +12,8 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { truncated } from '#proxy/common/primitives/text/wording.ts';
 
 export interface LiveStatesDeps {
+  /** The name of this proxy, which differs from that of another proxy on the same machine. */
+  readonly proxy: () => string;
   readonly ofThreads: () => Promise<readonly UnitState[]>;
   readonly unit: (name: string) => WireUnit | undefined;
 }
@@ -41,7 +42,7 @@ export class LiveStates {
     return mostUrgent(new Map(all.map((state) => [keyOf(state), state])).values()).map((state) => {
       const label = this.labels.get(state.unit) ?? known.get(state.unit) ?? labelOf(this.deps.unit(state.unit));
       this.labels.set(state.unit, label);
-      return reported(state, label);
+      return reported(state, label, this.deps.proxy());
     });
   }
 
@@ -67,7 +68,7 @@ function labelOf(unit: WireUnit | undefined): Label {
 
 const yearMs = 365 * 86_400_000;
 
-function reported(live: UnitState, label: Label): ReportedState {
+function reported(live: UnitState, label: Label, proxy: string): ReportedState {
   const { unit, kind, subject, state, degraded, reason, figures, forMs = 0 } = live;
   return {
     unit,
@@ -81,6 +82,6 @@ function reported(live: UnitState, label: Label): ReportedState {
     ...(figures !== undefined && reason.length <= maxStateText && { figures }),
     until: forMs > 0 && forMs < yearMs ? new Date(Date.now() + forMs).toISOString() : null,
     proxies: 1,
-    hosts: [hostname()],
+    hosts: [proxy],
   };
 }
