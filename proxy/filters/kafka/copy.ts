@@ -31,7 +31,7 @@ export function copyBody(
   const upload = (request.body = new Upload(body, maxWholeBody));
   const { promise, resolve } = Promise.withResolvers();
   readWhole(upload.second, maxWholeBody, (error, data) => resolve(send(error, data)));
-  ctx.onResponse(() => (!ctx.isServed && upload.drain() ? promise : undefined));
+  ctx.onResponse(() => (upload.drain() && !ctx.isServed ? promise : undefined));
   return '';
 }
 
@@ -48,7 +48,7 @@ export function holdConfirmation(
   });
 }
 
-/** A body that is copied while the backend reads it. If it is not meant to reach a backend, it is read for the copy alone. */
+/** A body that is copied while the backend reads it. If it reaches no backend, it is read for the copy alone. */
 class Upload extends TeeBody {
   /** Returns false if somebody has read the body already. */
   drain(): boolean {
@@ -57,8 +57,8 @@ class Upload extends TeeBody {
     return true;
   }
 
-  /** Without a cause, a later filter has replaced the body. */
+  /** The copy still needs a body that nobody has read, because a filter has replaced it or the backend was unreachable. */
   override cancel(cause: ProxyError | null): void {
-    if (cause !== null || !this.drain()) super.cancel(cause);
+    if (!this.drain()) super.cancel(cause);
   }
 }

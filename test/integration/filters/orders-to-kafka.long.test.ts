@@ -64,16 +64,21 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
       match: { path: to },
       code,
     }));
+    const unreachable = {
+      filter: { headers: { 'X-Down': { exact: 'yes' } } },
+      servers: [{ url: `http://127.0.0.1:${await reservePort()}` }],
+    };
     const filters = [
       { name: 'kafka', kind: 'Kafka', backend: [broker.address], topic: { default: 'copies' } },
       { name: 'own', kind: 'Mock', rules },
-      { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${app.port}` }] }] },
+      { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${app.port}` }] }, unreachable] },
     ];
     const web = manifest(server('web', port, [route('/', 'site')]), pipeline('site', filters));
     await using _ = await startWorld({ manifests: { 'web.yaml': web }, via: 'in-process' });
     const sent: string[] = [];
-    for (const [to, status] of Object.entries({ '/page': 200, '/hook': 202, '/refused': 403 })) {
-      for (const headers of [{}, { 'Transfer-Encoding': 'chunked' }]) {
+    for (const [to, status] of Object.entries({ '/page': 200, '/hook': 202, '/refused': 403, '/down': 503 })) {
+      for (const framing of [{}, { 'Transfer-Encoding': 'chunked' }]) {
+        const headers = { ...framing, 'X-Down': to === '/down' ? 'yes' : 'no' };
         const body = `${to} ${sent.length}`;
         sent.push(body);
         const response = await responseTo(request(`http://127.0.0.1:${port}${to}`, { method: 'POST', headers }), body);
