@@ -90,7 +90,7 @@ export const waitingRoomSchema = defineFilterSchema({
   definedAt: (room, definition) => ({ ...room, sale: room.sale ?? definition }),
   inTests: ({ opensAt: _opensAt, places: _places, admitPerMinute: _rate, maxActive: _active, ...room }) => room,
   guesses: { flashsale: '', queue: '', waitroom: '' },
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   checkValue: (_, field, base64) => redisValueFaults(field.replace('store.redis.', ''), base64),
   check({ places, customer: written, cookieDomain, store: { redis } }) {
