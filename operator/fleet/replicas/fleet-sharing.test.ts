@@ -104,7 +104,11 @@ it.runIf(isLinux)('shows the live states of all proxies at every replica, and se
   await using run = new AsyncDisposableStack();
   const { replicas, connect, lead } = await world(run);
   const open = { unit: 'u', kind: 'breaker', subject: 'circuit breaker', state: 'open', degraded: true, reason: '' };
-  const states = new LiveStates({ proxy: () => 'edge-1', ofThreads: () => Promise.resolve([open]), unit: () => undefined });
+  const states = new LiveStates({
+    proxy: () => 'edge-1',
+    ofThreads: () => Promise.resolve([open]),
+    unit: () => undefined,
+  });
   const [p, q] = [new Proxy({}), new Proxy({})];
   for (const { fleet } of [p, q]) fleet.reports('states', () => states.part());
   lead(replicas[0]);

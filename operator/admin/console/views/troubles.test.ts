@@ -19,7 +19,11 @@ async function troublesFor(namespace: string, stateOf: (n: number) => { unit: st
     reason: '',
     ...stateOf(n),
   }));
-  const value = await new LiveStates({ proxy: () => 'edge-1', ofThreads: () => Promise.resolve(states), unit: () => undefined }).part();
+  const value = await new LiveStates({
+    proxy: () => 'edge-1',
+    ofThreads: () => Promise.resolve(states),
+    unit: () => undefined,
+  }).part();
   const context = {
     control: { askFleet: () => Promise.resolve({ answers: [{ value }], missing: [] }) },
     catalogue: { unit: unitOf, all: () => quiet.map(unitOf), withLabels: (_: unknown, text: string) => text },

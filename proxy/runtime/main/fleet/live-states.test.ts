@@ -16,7 +16,7 @@ const ejected = {
 function statesOf(ofThreads: readonly UnitState[]): LiveStates {
   const origins = [{ kind: 'Pipeline', namespace: 'shop', name: 'web' }];
   return new LiveStates({
-proxy: () => 'edge-1',
+    proxy: () => 'edge-1',
     ofThreads: () => Promise.resolve(ofThreads),
     unit: (name) => ({ kind: 'upstream', name, hash: '', origins, content: { title: 'main' } }),
   });

@@ -124,7 +124,8 @@ function queryEscape(before: string, hasOwnPlus: boolean): Escape {
   const isInValue = inParameterValue.test(before);
   const startsValue = /[?&].*=$/s.test(before);
   // After a value, as in `?limit=10{{ $more }}`, text that starts with `&` adds parameters on purpose.
-  return (text) => text.replace(startsValue || (isInValue && !text.startsWith('&')) ? special : /#/g, encodeURIComponent);
+  return (text) =>
+    text.replace(startsValue || (isInValue && !text.startsWith('&')) ? special : /#/g, encodeURIComponent);
 }
 
 /** Returns a warning about the first value that can add segments to the path, or null if there is none. */
