@@ -13,6 +13,13 @@ export interface RequestedOperations {
   formatRefusal(status: number, reason: string): { readonly type: string; readonly body: string };
 }
 
+/** A request that has passed although its server may find other operations in it than the gateway has. */
+export interface UnreadRequest {
+  readonly reason: string;
+  /** For a later filter that must know the operations. Returns false if the request may go on, as a preflight does. */
+  refuse(): boolean;
+}
+
 /** Whether the request gets a line in the access log. */
 export const isLoggedSlot = requestSlot(true);
 /** Also set if the consumer's request is refused. */
@@ -20,6 +27,7 @@ export const consumerNameSlot = requestSlot('');
 /** The operation of an OpenAPI document that the request has matched. */
 export const apiOperationSlot = requestSlot<{ readonly id: string; readonly paths: readonly string[] } | null>(null);
 export const requestedOperationsSlot = requestSlot<RequestedOperations | null>(null);
+export const unreadRequestSlot = requestSlot<UnreadRequest | null>(null);
 export const operationsSlot = requestSlot<readonly Operation[] | null>(null);
 
 const maxOperations = 32;

@@ -48,7 +48,7 @@ function apiRows(): (readonly [string, string, string, string])[] {
       'a GraphQL request that Operations reads: tokens; requests in a batch',
       `${count(maxTokens)}; ${count(maxBatch)}`,
       'none',
-      '400 with `allow`; otherwise it passes without a name',
+      '400 with `allow` or a limit for operations; otherwise it passes without a name',
     ],
     [
       'with `allow`: a list of MCP tools, or an event of a stream that can have one',

@@ -1,5 +1,6 @@
 // Operations: reads which MCP tool or GraphQL fields a request asks for. The access log, statistics, templates and rate limits
 // use that name. With `allow`, a request only passes if the filter could read it and a rule allows all that it asks for.
+// Without `allow`, an unreadable request passes, unless a later rate limit needs its names.
 // The server gets the bytes that the client sent.
 
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
@@ -15,7 +16,7 @@ import {
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
 import { withRequestStart } from '#proxy/pipeline/later.ts';
-import { type RequestedOperations, requestedOperationsSlot } from '#proxy/pipeline/record-slots.ts';
+import { type RequestedOperations, requestedOperationsSlot, unreadRequestSlot } from '#proxy/pipeline/record-slots.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { ClaimConditions } from '#proxy/toolkit/credentials/claim-conditions.ts';
 import { compileNamePatterns, type NameTest } from '#proxy/toolkit/fields/name-patterns.ts';
@@ -80,6 +81,8 @@ class OperationsFilter implements FilterInstance<Result> {
     const { names, judged, fault } = protocol.read(request, json);
     if (names.length > 0) ctx.set(requestedOperationsSlot, requested(names, protocol, envelopeOf(request, json)));
     if (fault !== undefined) return this.refuse(ctx, request, fault, json);
+    // An earlier filter for the other protocol may have found the request unreadable.
+    if (names.length > 0) ctx.set(unreadRequestSlot, null);
     if (rules === null) return '';
     const allows = allowedFor(ctx, request, rules);
     const denied = judged.find((name) => !allows(name));
@@ -96,17 +99,25 @@ class OperationsFilter implements FilterInstance<Result> {
 
   /** Without rules, the request passes. */
   private refuse(ctx: RequestContext, request: PipelineRequest, refusal: Refusal, json?: unknown): Result {
-    if (this.rules === null) {
-      this.scope.count('unread');
-      return '';
-    }
+    const envelope = envelopeOf(request, json);
+    if (this.rules !== null) return this.respond(ctx, request, refusal, envelope);
+    this.scope.count('unread');
+    const cause = 'a rate limit must count its operations';
+    ctx.set(unreadRequestSlot, {
+      reason: refusal.reason,
+      refuse: () => this.respond(ctx, ctx.request ?? request, { ...refusal, cause }, envelope) !== '',
+    });
+    return '';
+  }
+
+  private respond(ctx: RequestContext, request: PipelineRequest, refusal: Refusal, envelope: Envelope): Result {
     // A browser's preflight has the URL of the real request, but no credentials. It may pass without that URL's query.
     if (request.method === 'OPTIONS' && (request.body?.length ?? 0) === 0 && request.tunnel === null) {
       request.target = rawPathOf(request.target);
       return '';
     }
     this.scope.count('refused');
-    const { status, type, body } = this.protocol.formatRefusal(refusal, envelopeOf(request, json));
+    const { status, type, body } = this.protocol.formatRefusal(refusal, envelope);
     answerWith(ctx, status, body, HeaderList.of(['Content-Type', type], ['Cache-Control', 'no-store']));
     const { reason, cause } = refusal;
     ctx.fail(rejection(this.scope, status, cause === undefined ? reason : `${reason}: ${cause}`));

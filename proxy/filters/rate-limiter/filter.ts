@@ -18,7 +18,12 @@ import {
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
 import { afterDelay } from '#proxy/pipeline/later.ts';
-import { type RequestedOperations, requestedOperationsSlot } from '#proxy/pipeline/record-slots.ts';
+import {
+  type RequestedOperations,
+  requestedOperationsSlot,
+  type UnreadRequest,
+  unreadRequestSlot,
+} from '#proxy/pipeline/record-slots.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
@@ -34,6 +39,8 @@ interface Charge {
   readonly entry: Entry;
   readonly permits: number;
 }
+
+const anyOperation = Symbol('any operation');
 
 export const rateLimiter = defineFilter({
   schema: rateLimiterSchema,
@@ -63,6 +70,7 @@ class RateLimiterFilter implements FilterInstance<Result> {
     const { request } = ctx;
     if (request === null || this.exempt?.has(ctx.realIp) === true) return '';
     if (this.onlyLogs) return this.log(ctx, request);
+    if (this.uncountable(ctx, request)?.refuse() === true) return 'rateLimited';
     let wait = 0;
     for (const charge of this.chargesFor(ctx, request)) {
       const own = this.enforce(ctx, request, charge);
@@ -87,6 +95,12 @@ class RateLimiterFilter implements FilterInstance<Result> {
     for (const { limit } of this.entries) limit.dispose();
   }
 
+  /** A request whose operations are unknown would evade an entry with `operations`, so it must not reach one. */
+  private uncountable(ctx: RequestContext, request: PipelineRequest): UnreadRequest | null {
+    const unread = this.hasOperations ? ctx.get(unreadRequestSlot) : null;
+    return unread !== null && this.entryFor(ctx, request, anyOperation)?.operations ? unread : null;
+  }
+
   /**
    * Each operation of a request counts for the first entry that matches it, so that a client cannot hide a limited field
    * behind another one. An entry without `operations` counts the request once.
@@ -107,12 +121,16 @@ class RateLimiterFilter implements FilterInstance<Result> {
     return [...charges.values()];
   }
 
-  private entryFor(ctx: RequestContext, request: PipelineRequest, operation: string | null): Entry | undefined {
+  private entryFor(
+    ctx: RequestContext,
+    request: PipelineRequest,
+    operation: string | null | typeof anyOperation,
+  ): Entry | undefined {
     return matchPath(ctx, request, (path) =>
       this.entries.find(
         ({ methods, url, operations }) =>
           (methods.length === 0 || methods.includes(request.method)) &&
-          (operations === null || (operation !== null && operations(operation))) &&
+          (operations === null || operation === anyOperation || (operation !== null && operations(operation))) &&
           url(path),
       ),
     );
@@ -153,6 +171,7 @@ class RateLimiterFilter implements FilterInstance<Result> {
     let reason: string | null = null;
     try {
       const copy = { ...request, headers: request.headers.clone() };
+      reason = this.uncountable(ctx, copy)?.reason ?? null;
       for (const charge of this.chargesFor(ctx, copy)) reason ??= this.countAsIfEnforced(ctx, copy, charge);
     } catch (error) {
       if (!(error instanceof PathError || error instanceof EffortError)) throw error;

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import { buffer, text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it } from 'vitest';
 import { readEndpoints } from '#operator/admin/traffic/read-stats.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
@@ -29,11 +30,20 @@ const limit = {
   policies: [{ name: 'a', limitRefreshPeriod: '1s' }],
   urls: [{ url: { prefix: '/' }, operations: ['query.orders'], policyRef: 'a' }],
 };
+const counted = (name: string, more = {}) => {
+  const policies = [{ name: 'a', limitForPeriod: 1000, limitRefreshPeriod: '1s' }];
+  const urls = [
+    { url: { exact: `/${name}/uploads` }, policyRef: 'a' },
+    { url: { regex: `^/${name}(/uploads|/logged)?$` }, operations: ['query.orders'], policyRef: 'a' },
+  ];
+  const readers = ['mcp', 'graphql'].map((protocol) => ({ name: protocol, kind: 'Operations', protocol }));
+  return pipeline(name, [...readers, { ...limit, policies, urls, ...more }, proxy]);
+};
 const tracing = {
   exporter: { otlp: { protocol: 'http/json', endpoint: `127.0.0.1:${sink.port}`, insecure: true } },
   batchLimits: { batchTimeout: 10 },
 };
-const routes = ['guarded', 'named', 'edited', 'unnamed'].map((name) => route(`/${name}`, name));
+const routes = ['guarded', 'named', 'edited', 'unnamed', 'counted', 'tried'].map((name) => route(`/${name}`, name));
 const edited = (name: string) => manifest(pipeline('edited', filters(name)));
 const world = await startWorld({
   threads: 0,
@@ -43,6 +53,8 @@ const world = await startWorld({
       pipeline('guarded', filters('query.orders')),
       pipeline('named', filters()),
       pipeline('unnamed', [limit, proxy]),
+      counted('counted'),
+      counted('tried', { mode: 'log' }),
     ),
     'edited.yaml': edited('query.orders'),
   },
@@ -105,6 +117,40 @@ it('ends a request by the rules with which it began, and serves nothing from the
   await world.write('edited.yaml', edited('query.other'));
   expect(await begun.finish('{ orders }')).toBe('is query.orders 35');
   expect(await byGet()).toContain('is unknown or not allowed');
+});
+
+async function post(path: string, body: string | Buffer<ArrayBuffer>, headers = {}): Promise<string> {
+  const init = { method: 'POST', body, headers: { 'Content-Type': 'application/json', ...headers } };
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, init);
+  return `${response.status} ${await response.text()}`;
+}
+
+const hashOnly = '{"extensions":{"persistedQuery":{"version":1,"sha256Hash":"ab"}}}';
+
+it.each([
+  ['a hash', hashOnly, {}, /^200 .*PersistedQueryNotSupported/],
+  ['a compressed body', gzipSync('{"query":"{orders}"}'), { 'Content-Encoding': 'gzip' }, /^415 .*compressed/],
+  ['a form', 'query={orders}', { 'Content-Type': 'application/x-www-form-urlencoded' }, /^415 .*application\/json/],
+  ['a repeated name', '{"query":"{other}","query":"{orders}"}', {}, /^400 .*a name twice/],
+])('refuses %s without `allow` only where it would evade a limit for operations', async (_, body, headers, refusal) => {
+  expect(await post('/counted', body, headers)).toMatch(refusal);
+  for (const path of ['/counted/uploads', '/counted/other', '/tried'])
+    expect(await post(path, body, headers)).toBe(`200 undefined ${body.length}`);
+});
+
+it('lets a preflight and a batch that the last filter has read pass a limit for operations', async () => {
+  expect(await post('/counted', '[{"query":"{orders}"}]')).toBe('200 undefined 22');
+  const preflight = await fetch(`http://127.0.0.1:${port}/counted?documentId=1`, { method: 'OPTIONS' });
+  expect(await preflight.text()).toBe('undefined 0');
+});
+
+it('logs that a limit has refused an unreadable request, or would refuse it', async () => {
+  const logOf = async (path: string) => JSON.stringify(await world.logged(path));
+  await Promise.all([post('/counted/logged', hashOnly), post('/tried/logged', hashOnly)]);
+  expect(await logOf('/counted/logged')).toContain(
+    'PersistedQueryNotSupported: a rate limit must count its operations',
+  );
+  expect(await logOf('/tried/logged')).toContain('limit would refuse: PersistedQueryNotSupported');
 });
 
 it('warns about a limit for operations on a route that names none', () => {
