@@ -55,6 +55,21 @@ describe('a pool', () => {
     resilience: [{ name: 'b', kind: 'CircuitBreaker', slidingWindowSize: 2, minimumNumberOfCalls: 2 }],
   };
 
+  it.each([
+    ['YQ', ['a']],
+    ['YQ==', ['a']],
+    ['YR, Yg==', ['a', 'b']],
+    ['!!', null],
+    ['-_8', null],
+    ['YQ,a', null],
+  ])('only sends the binary metadata %j if it is base64', async (value, expected) => {
+    await serve();
+    const { status: code, json } = await call('Echo', {}, { headers: { 'X-Key-Bin': value, 'X-Cabin': '!!' } });
+    const received = shop.calls.map(({ metadata }) => metadata.get('x-key-bin').map(String));
+    expect([code, received]).toEqual(expected === null ? [400, []] : [200, [expected]]);
+    expect(JSON.stringify(json).includes('must be in base64')).toBe(expected === null);
+  });
+
   it('turns headers into metadata and back, and sends the shorter timeout', async () => {
     await serve({ timeout: '100s' });
     shop.handler = (sent, respond) => {

@@ -33,6 +33,7 @@ import {
   errorBody,
   isStep,
   Refusal,
+  requestMetadata,
   serverErrorBody,
   timeoutOf,
 } from './connect.ts';
@@ -183,7 +184,7 @@ export class JsonCall extends PoolCall {
 
   private send(target: string, method: DescMethod, message: Buffer): void {
     const { ctx, request, deadline } = this;
-    const headers = copyMetadata(request.headers);
+    const headers = requestMetadata(request.headers);
     headers.append('content-type', 'application/grpc');
     headers.append('grpc-accept-encoding', 'identity');
     const timeLimit = this.settings?.timeLimit ?? 0;
