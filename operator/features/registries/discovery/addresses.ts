@@ -53,6 +53,11 @@ export class AddressBook implements Disposable {
     return [...this.unusable.values()].reduce((sum, count) => sum + count, 0);
   }
 
+  /** The services of the `dropped` instances. */
+  get droppedFrom(): string[] {
+    return [...this.unusable].flatMap(([service, count]) => (count > 0 ? service : []));
+  }
+
   /** Services without any usable instance. Their pools keep their previous addresses. */
   get blocked(): string[] {
     const all = [...this.unusable].filter(([service, count]) => count > 0 && count >= this.listed(service).length);

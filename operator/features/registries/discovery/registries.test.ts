@@ -206,7 +206,10 @@ describe('pools with a registry', () => {
     });
     world.push('a', at('127.0.0.1', '10.0.0.2'));
     await world.pass();
-    expect(world.ready()).toMatchObject({ reason: 'Live', message: expect.stringContaining('are ignored') as unknown });
+    expect(world.ready()).toMatchObject({
+      reason: 'Live',
+      message: expect.stringContaining('of "a" are ignored') as unknown,
+    });
   });
 
   it('follow the address of a host name, and keep it while DNS fails', async () => {
@@ -258,6 +261,12 @@ describe('a ServiceRegistry', () => {
     expect(await world.metrics.render()).toMatch(/easegress_registry_stale_seconds{registry="default\/r"} 60\b/);
     await world.apply(registry({ endpoints: [] }));
     expect([world.ips('a'), world.reasons()?.[0]]).toEqual([['10.0.0.1'], 'InvalidField']);
+  });
+
+  it('names each service with ignored instances once, and no other service', async () => {
+    const listed = { a: at('10.0.0.1', 'no address'), b: at('10.0.0.2'), c: at('10.0.0.3', '0.0.0.0', '127.0.0.1') };
+    const world = await start([registry(), pool('a'), pool('b'), pool('c')], listed);
+    expect(world.ready()?.message).toMatch(/^Some instances of "a", "c" are ignored/);
   });
 
   it('names the services for which it has no instance', async () => {

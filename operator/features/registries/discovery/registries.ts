@@ -120,8 +120,8 @@ export class Registries implements KindStatus, AsyncDisposable {
     const [counts, type] = [tracked?.watcher?.counts(), this.accesses.get(key)?.spec.type];
     let state = tracked?.state ?? null;
     if (state?.state === 'live' && counts !== undefined && type !== undefined) {
-      const dropped = counts.dropped + (tracked?.book.dropped ?? 0);
-      state = { ...state, message: remarksOf(type, { ...counts, dropped }) };
+      const droppedFrom = [...new Set([...counts.droppedFrom, ...(tracked?.book.droppedFrom ?? [])])];
+      state = { ...state, message: remarksOf(type, { ...counts, droppedFrom }) };
     }
     return describeRegistry({ ...input, previous: stored }, state, tracked?.uses.size ?? 0, further);
   }

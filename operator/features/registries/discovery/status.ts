@@ -46,10 +46,11 @@ const scopes: Readonly<Record<RegistryType, string>> = {
 };
 
 /** Why pools of a live registry may answer 503. It has no counts, because each change causes a status write. */
-export function remarksOf(type: RegistryType, { empty, dropped, expired, remark }: Counts): string {
+export function remarksOf(type: RegistryType, { empty, droppedFrom, expired, remark }: Counts): string {
   const remarks = [
     empty.length > 0 && `There is no instance of ${listOf(empty)}; check \`serviceName\`${scopes[type]}.`,
-    dropped > 0 && 'Some instances are ignored, because their address or port is invalid, unresolved or not allowed.',
+    droppedFrom.length > 0 &&
+      `Some instances of ${listOf(droppedFrom)} are ignored, because their address or port is invalid, unresolved or not allowed.`,
     expired > 0 &&
       'Some instances are listed although their lease has expired, as in self-preservation; set `healthCheck` in the pools.',
     remark !== '' && remark,

@@ -72,6 +72,8 @@ export interface Counts {
   readonly instances: number;
   /** Instances without a usable address and port, or over the limit. */
   readonly dropped: number;
+  /** The services of the `dropped` instances. */
+  readonly droppedFrom: readonly string[];
   readonly expired: number;
   /** Services that have been read, and have no instance. */
   readonly empty: readonly string[];
@@ -134,14 +136,15 @@ export class RegistryWatcher implements AsyncDisposable {
   }
 
   counts(): Counts {
-    const counts = { instances: 0, dropped: 0, expired: 0, empty: [] as string[], remark: this.remark };
+    const counts = { instances: 0, dropped: 0, droppedFrom: [] as string[], expired: 0, empty: [] as string[] };
     for (const [service, { instances, dropped, wasListed }] of this.known) {
       counts.instances += instances?.length ?? 0;
       counts.dropped += dropped;
+      if (dropped > 0) counts.droppedFrom.push(service);
       for (const { expired } of instances ?? []) if (expired) counts.expired++;
       if (wasListed && (instances?.length ?? 0) === 0 && !this.failedServices.has(service)) counts.empty.push(service);
     }
-    return counts;
+    return { ...counts, remark: this.remark };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
