@@ -6,7 +6,7 @@
 # `--target with-opa` adds Open Policy Agent, with which the operator compiles Rego policies.
 # The base image only provides npm and system libraries. The image gets the Node of package.json, on which the tests run.
 ARG NODE=node:26-bookworm
-ARG OPA=openpolicyagent/opa:1.15.1-static
+ARG OPA=openpolicyagent/opa:1.24.2-static
 
 FROM ${NODE} AS build
 WORKDIR /src

@@ -3,6 +3,7 @@
 # micromamba is installed, and otherwise builds the Go module, which takes minutes. Safe to run again.
 set -euo pipefail
 
+# The proxy's `sprintf` and `yaml.*` follow this version. Later ones read YAML 1.2, which would change what policies decide.
 version=1.15.1
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/opa-$version"
 if ! [ -x "$cache/bin/opa" ]; then
