@@ -15,6 +15,7 @@ import { reservePort } from '#test/support/ports.ts';
 import {
   announce,
   infoOf,
+  isPrimary,
   primaryName,
   startCluster,
   startReplicated,
@@ -22,18 +23,22 @@ import {
   untilReplicated,
 } from '#test/support/servers/valkey-groups.ts';
 import { startValkey, valkeyIsMissing, type ValkeyServer } from '#test/support/servers/valkey-server.ts';
+import { until } from '#test/support/until.ts';
 import { RedisClient } from './client.ts';
 import type { Policy, Redis } from './connection.ts';
+import { WAIT_MS } from './replicas.ts';
 
 const missing = valkeyIsMissing();
 const suite = describe.skipIf(missing !== '');
 const key = '{shop/launch}:state';
 const sentinel = { name: primaryName };
 
-function clientOf(server: RedisServer, policy: Policy = new Outbound(allowAll)) {
+function clientOf(server: RedisServer, policy: Policy = new Outbound(allowAll), onPause = () => {}) {
   let now = 0;
   let connection: Promise<Redis> | undefined;
-  const timer = (ms: number, run: () => void) => runLater(ms * 20, run);
+  // Lookups get more time on a busy machine. The pause for an absent replica keeps its length.
+  const timer = (ms: number, run: () => void) =>
+    ms === WAIT_MS ? (onPause(), runLater(ms, run)) : runLater(ms * 20, run);
   const client = new RedisClient(server, { policy, key, timer, now: () => now });
   onTestFinished(() => void client.close());
   return Object.assign(client, {
@@ -68,8 +73,10 @@ suite(`finding the primary${missing}`, () => {
     expect(await through([])).toBe(1);
     expect(await through(['requirepass of-data'])).toBe(2);
     expect(await through(['requirepass own'], { password: 'own' })).toBe(3);
-    const account = ['requirepass own', 'user ada on >hers +sentinel|get-master-addr-by-name'];
-    expect(await through(account, { username: 'ada', password: 'hers' })).toBe(4);
+    const ada = { username: 'ada', password: 'hers' };
+    const account = 'user ada on >hers +sentinel|get-master-addr-by-name';
+    expect(await through(['requirepass own', `${account} +sentinel|replicas`], ada)).toBe(4);
+    expect(await through(['requirepass own', account], ada)).toContain('sentinel|replicas');
     expect(await through(['requirepass own'])).toContain('set `sentinel.password`');
   });
 
@@ -236,6 +243,42 @@ suite(`waiting for replicas${missing}`, () => {
     await client.connect();
     await announce(watcher, next);
     expect(await client.write()).toContain(`has been replaced with ${next.address}`);
+  });
+
+  it.each([1, 2])('confirms nothing if it connects while one of %i replicas is promoted', async (count) => {
+    await using stack = new AsyncDisposableStack();
+    const { primary, replicas } = await startReplicated(stack, count);
+    const watcher = await startSentinel(stack, primary);
+    const failOver = () => watcher.command('SENTINEL', 'FAILOVER', primaryName).catch(String);
+    await expect.poll(() => infoOf(watcher, 'sentinel')).toContain(`slaves=${count}`);
+    await expect.poll(failOver).toBe('OK');
+    await until('a replica is promoted', async () => (await Promise.all(replicas.map(isPrimary))).includes(true));
+    const client = clientOf({ address: watcher.address, sentinel });
+    const outcome = await client.write();
+    // On a busy machine, the sentinel may already name the new primary.
+    expect(outcome).toEqual(client.primary === primary.address ? expect.stringContaining('has been replaced') : 1);
+  });
+
+  it('pauses once for an absent replica, unless the sentinels know that it is down', async () => {
+    await using stack = new AsyncDisposableStack();
+    const { primary, replicas } = await startReplicated(stack, 1);
+    const watcher = await startSentinel(stack, primary);
+    const listed = async () => String(await watcher.command('SENTINEL', 'REPLICAS', primaryName));
+    const pausesOfNewClient = async () => {
+      let pauses = 0;
+      const client = clientOf({ address: watcher.address, sentinel }, undefined, () => (pauses += 1));
+      expect([await client.write(), await client.write()]).toEqual([expect.any(Number), expect.any(Number)]);
+      return pauses;
+    };
+    await expect.poll(listed).toContain('flags,slave,');
+    expect(await pausesOfNewClient()).toBe(0);
+    // With a password that the primary refuses, the replica keeps running but cannot connect.
+    await replicas[0]?.command('CONFIG', 'SET', 'masterauth', 'wrong', 'masteruser', 'nobody');
+    await primary.command('CLIENT', 'KILL', 'TYPE', 'replica');
+    expect(await pausesOfNewClient()).toBe(1);
+    await replicas[0]?.kill();
+    await expect.poll(listed).toContain('s_down');
+    expect(await pausesOfNewClient()).toBe(0);
   });
 
   it('stays with a primary without replicas until the sentinels name another', async () => {

@@ -1,12 +1,13 @@
 // The connections of a sale or an MQTT broker to the primary of `store.redis`, until the first failure. Its owner then
 // makes a new client, which asks for the primary again. That is all that a failover needs.
 
-import { type Address, joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { RedisServer } from '#proxy/common/primitives/schema/redis.ts';
+import { type Clock, pause, runLater } from '#proxy/common/process/clock.ts';
 import { logIn, openConnection, type Redis } from './connection.ts';
 import { describeFailure } from './failure.ts';
-import { findPrimary, type LookupOptions } from './primary.ts';
-import { Replicas, type ReplicationState } from './replicas.ts';
+import { findPrimary, type LookupOptions, type Primary } from './primary.ts';
+import { Replicas, type ReplicationState, WAIT_MS } from './replicas.ts';
 
 interface RedisClientOptions extends LookupOptions {
   /** Is called once, with the error that close() returns. */
@@ -24,8 +25,9 @@ export class RedisClient {
   readonly #server: RedisServer;
   readonly #options: RedisClientOptions;
   readonly #lifetime = new AbortController();
+  readonly #clock: Clock;
   readonly #replicas: Replicas;
-  #lookup: Promise<Address> | undefined;
+  #lookup: Promise<Primary> | undefined;
   #primary: string | undefined;
   #hasConfirmed = false;
   #lacksClusterField = false;
@@ -34,7 +36,8 @@ export class RedisClient {
   constructor(server: RedisServer, options: RedisClientOptions) {
     this.#server = server;
     this.#options = options;
-    this.#replicas = new Replicas(options.now ?? (() => performance.now()));
+    this.#clock = { now: options.now ?? (() => performance.now()), timer: options.timer ?? runLater };
+    this.#replicas = new Replicas(this.#clock.now);
     this.#lifetime.signal.addEventListener('abort', () => options.onClose?.(this.close()), { once: true });
   }
 
@@ -71,6 +74,7 @@ export class RedisClient {
    */
   async confirm(redis: Redis): Promise<void> {
     const outcome = await this.#replicas.confirm(redis);
+    if (!this.#hasConfirmed && outcome !== 'short') await this.#pauseIfReplicaIsAbsent();
     // The server may have hung while this client connected, and have resumed after its replica was promoted.
     if (outcome === 'short' || !this.#hasConfirmed) await this.#closeIfReplaced();
     // A replaced primary of a cluster soon stops by itself. One with sentinels accepts writes until they tell it.
@@ -86,6 +90,15 @@ export class RedisClient {
     const subject = (this.#primary ?? address) === address ? 'the store' : `the primary ${this.#primary} of the store`;
     const reason = describeFailure(this.#lifetime.signal.reason, this.#server);
     return (this.#failure ??= new Error(`${subject} at ${address} is unavailable: ${reason}`));
+  }
+
+  /**
+   * A replica that left just before this client connected may have been promoted, while the sentinels still name the
+   * former primary. WAIT cannot miss that replica, so this gives the sentinels the time that a short WAIT would.
+   */
+  async #pauseIfReplicaIsAbsent(): Promise<void> {
+    const expected = (await this.#lookup)?.replicas ?? 0;
+    if (this.#replicas.online < expected) await pause(this.#clock, WAIT_MS, this.#lifetime.signal);
   }
 
   /** Without an answer, the server stays in use. */

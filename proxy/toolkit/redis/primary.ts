@@ -20,6 +20,11 @@ export interface LookupOptions {
   readonly timer?: Timer;
 }
 
+export interface Primary extends Address {
+  /** The number of its replicas that a sentinel takes for running. 0 without sentinels. */
+  readonly replicas: number;
+}
+
 /** An entry of CLUSTER SLOTS. An empty host means the server that was asked. */
 type SlotRange = [first: number, last: number, primary: [host: string | null, port: number]];
 
@@ -27,9 +32,10 @@ type SlotRange = [first: number, last: number, primary: [host: string | null, po
  * Asks at all addresses at once, and the first answer counts. Without `sentinel` and `cluster`, the primary is the server
  * at `address`.
  */
-export async function findPrimary(server: RedisServer, options: LookupOptions): Promise<Address> {
+export async function findPrimary(server: RedisServer, options: LookupOptions): Promise<Primary> {
   const written = storeAddresses(server.address);
-  if (written[0] !== undefined && server.sentinel === undefined && server.cluster !== true) return written[0];
+  if (written[0] !== undefined && server.sentinel === undefined && server.cluster !== true)
+    return { ...written[0], replicas: 0 };
   const asked = written.flatMap((address) =>
     Array.from({ length: Math.ceil(MIN_QUESTIONS / written.length) }, () => address),
   );
@@ -47,7 +53,7 @@ async function ask(
   written: Address,
   server: RedisServer,
   { policy, key, timer = runLater }: LookupOptions,
-): Promise<Address> {
+): Promise<Primary> {
   const lifetime = new AbortController();
   const cancel = timer(LOOKUP_MS, () => lifetime.abort(new Error(`no answer within ${LOOKUP_MS / 1000} s`)));
   try {
@@ -55,9 +61,10 @@ async function ask(
     const [host, port] = await (server.sentinel === undefined
       ? askCluster(redis, server, key)
       : askSentinel(redis, server, server.sentinel));
+    const replicas = server.sentinel === undefined ? 0 : await countReplicas(redis, server.sentinel.name);
     const announced = joinHostPort(host || written.host, port);
     const primary = storeAddress(announced);
-    if (primary !== null) return primary;
+    if (primary !== null) return { ...primary, replicas };
     throw new Error(`it announces ${JSON.stringify(announced.slice(0, 80))} as the primary, which is not an address`);
   } catch (error) {
     throw lifetime.signal.reason ?? error;
@@ -83,6 +90,13 @@ async function askSentinel(
   // The command returns this form, or null.
   if (reply !== null) return reply as [string, string];
   throw new Error(`the sentinels monitor no primary named ${JSON.stringify(sentinel.name)}; correct \`sentinel.name\``);
+}
+
+/** A replica that is being promoted counts, although the sentinel may have lost its connection to it for a moment. */
+async function countReplicas(sentinel: Redis, name: string): Promise<number> {
+  // The command returns a list of names and values for each replica.
+  const replicas = (await sentinel.call('SENTINEL', 'replicas', name)) as string[][];
+  return replicas.filter((fields) => !fields[fields.indexOf('flags') + 1]?.includes('s_down')).length;
 }
 
 async function askCluster(redis: Redis, server: RedisServer, key: string): Promise<SlotRange[2]> {

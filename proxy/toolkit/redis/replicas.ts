@@ -9,7 +9,8 @@ import { LOOKUP_MS } from './primary.ts';
 
 export type ReplicationState = Pick<LiveState, 'state' | 'degraded' | 'reason'>;
 
-const WAIT_MS = 2000;
+/** Sentinels need about a second to notice that they have promoted a replica, and to announce it. */
+export const WAIT_MS = 2000;
 /** A confirmation that takes longer means that the primary does not respond. */
 export const CONFIRM_MS = WAIT_MS + LOOKUP_MS + 500;
 /** Replicas report their offsets once a second, so a shorter interval would take healthy ones for slow. */
@@ -38,6 +39,11 @@ export class Replicas {
 
   constructor(now: () => number) {
     this.#now = now;
+  }
+
+  /** The number of replicas that were connected at the last reading. */
+  get online(): number {
+    return this.#online;
   }
 
   /** Undefined while all replicas keep up, and for a server that has none. */
