@@ -88,11 +88,11 @@ export class KnownCustomers {
     const isSoldOut = status.claimed >= (rules.places ?? Infinity);
     // Whoever has taken a place since may be this customer, at another proxy.
     if (code === outcomes.soldOut)
-      return isSoldOut && outcome.claimed === status.claimed ? verdictOf(code, status) : null;
-    if (code === outcomes.early) return times.now < times.opensAt ? verdictOf(code, status) : null;
-    if (code < 0) return times.now - outcome.at < roomLimits.pollMs ? verdictOf(code, status) : null;
+      return isSoldOut && outcome.claimed === status.claimed ? verdictOf(code, status, rules) : null;
+    if (code === outcomes.early) return times.now < times.opensAt ? verdictOf(code, status, rules) : null;
+    if (code < 0) return times.now - outcome.at < roomLimits.pollMs ? verdictOf(code, status, rules) : null;
     if (code <= status.turn) return null;
-    return verdictOf(isSoldOut ? outcomes.soldOut : code, status);
+    return verdictOf(isSoldOut ? outcomes.soldOut : code, status, rules);
   }
 
   /** Notes the request of a customer who is not admitted, unless Redis knows of one within the last `intervalMs`. */
@@ -130,7 +130,7 @@ export class KnownCustomers {
     for (const [customer, ageMs] of sessions) this.admit(customer, now - ageMs);
     for (const [index, customer] of call.visits.entries()) {
       const code = codes[index] ?? outcomes.full;
-      if (verdictOf(code, status) === admitted) this.admit(customer, now);
+      if (code === outcomes.admitted || code === outcomes.newlyAdmitted) this.admit(customer, now);
       else {
         const outcome = { unsent: this.present, seenAt: now, code, claimed: status.claimed, at: now };
         this.others.set(this.prefix + customer, outcome);
@@ -165,7 +165,7 @@ export function slackOf(sessionMs: number): number {
   return Math.min(sessionMs / 10, 60_000);
 }
 
-export function verdictOf(code: number, { turn }: SaleStatus): Verdict {
+export function verdictOf(code: number, status: SaleStatus, rules: Rules): Verdict {
   switch (code) {
     case outcomes.admitted:
     case outcomes.newlyAdmitted:
@@ -177,8 +177,17 @@ export function verdictOf(code: number, { turn }: SaleStatus): Verdict {
     case outcomes.full:
       return { state: 'full' };
     default:
-      return { state: 'waiting', position: Math.max(1, code - turn) };
+      return { state: 'waiting', position: positionOf(code, status, rules) };
   }
+}
+
+/**
+ * Called customers for whom `maxActive` has no room, such as those who return to their places, come before the queue.
+ * They have no order among themselves, so each has the position of the last.
+ */
+function positionOf(code: number, status: SaleStatus, { maxActive = Infinity }: Rules): number {
+  const ahead = Math.max(0, status.called - Math.max(0, maxActive - status.admitted));
+  return Math.max(1, ahead + Math.max(0, code - status.turn));
 }
 
 /** A cache with `maxSize` allocates as it fills, unlike one with `max`. */

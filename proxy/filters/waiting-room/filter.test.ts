@@ -72,6 +72,23 @@ describe('what a thread remembers', () => {
 
   it.each([
     ['a ticket before its turn', 7, {}, {}, { state: 'waiting', position: 4 }],
+    [
+      'a ticket behind customers who wait for a session',
+      4,
+      { called: 5 },
+      { maxActive: 3 },
+      { state: 'waiting', position: 5 },
+    ],
+    ['a ticket after `maxActive` was lowered', 4, { called: 1 }, { maxActive: 1 }, { state: 'waiting', position: 2 }],
+    ['a ticket behind customers who can enter', 4, { called: 5 }, { maxActive: 7 }, { state: 'waiting', position: 1 }],
+    [
+      'one of five who wait for a session',
+      outcomes.next,
+      { called: 5 },
+      { maxActive: 2 },
+      { state: 'waiting', position: 5 },
+    ],
+    ['a called customer who waits for the rate', outcomes.next, { called: 5 }, {}, { state: 'waiting', position: 1 }],
     ['a ticket whose turn has come', 7, { turn: 7 }, {}, null],
     ['a ticket that was not called before the sale sold out', 7, { claimed: 5 }, {}, { state: 'soldOut' }],
     ['a ticket that may have taken the last place elsewhere', 7, { turn: 7, claimed: 5 }, {}, null],

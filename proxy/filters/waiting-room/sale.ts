@@ -188,7 +188,7 @@ export class Sale {
     for (const [at, customer] of sent.visits.entries()) {
       const code = reply.outcomes[at] ?? outcomes.full;
       if (code === outcomes.newlyAdmitted) this.settings.scope.count('admitted');
-      this.visits.get(customer)?.resolve(verdictOf(code, status));
+      this.visits.get(customer)?.resolve(verdictOf(code, status, this.rules));
       this.visits.delete(customer);
     }
     if (index !== 0 || now - this.reportedAt < roomLimits.pollMs / 2) return;
