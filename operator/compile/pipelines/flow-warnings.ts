@@ -3,7 +3,7 @@
 // Also collects the warnings about misplaced filters and changing cache keys.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { copiesIn } from '#proxy/common/contract/units/copies.ts';
+import { copiesIn, isCheck } from '#proxy/common/contract/units/copies.ts';
 import { nodeName, successPath } from '#proxy/common/contract/units/flow.ts';
 import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { isOn } from '#proxy/common/primitives/schema/dependency.ts';
@@ -74,7 +74,7 @@ export function lateLoginsOfBackend(flow: FlowContent, filters: Filters): string
 /** The guards of copies, and the messages for queues that a backend makes copies. */
 function copyNodes(flow: FlowContent, filters: Filters, backendFollows: boolean): Set<Node> {
   const { messages, trailing } = copiesIn(flow, (name) => filters.get(name));
-  const guards = trailing.values().filter(({ filter }) => filters.get(filter)?.schema.role === 'guard');
+  const guards = trailing.values().filter(({ filter }) => isCheck(filters.get(filter)));
   const queued = messages.keys().filter((node) => backendFollows && messages.get(node)?.includes('request'));
   return new Set([...guards, ...queued]);
 }
@@ -161,7 +161,6 @@ function idleCaches([visit]: readonly Visit[], all: readonly Visit[], { object, 
 
 /** A guard between two servers protects the second. A guard of packets also protects the broker, which acts last. */
 function isLateGuard({ filter, facts: known, serverFollows, isCopy }: Visit): boolean {
-  if (filter === undefined || serverFollows || isCopy) return false;
-  if (filter.schema.role !== 'guard' && !checksAddresses(filter)) return false;
+  if (filter === undefined || !isCheck(filter) || serverFollows || isCopy) return false;
   return (known & (filter.schema.forPackets ? facts.delivered : facts.served)) !== 0;
 }

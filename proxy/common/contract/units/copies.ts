@@ -160,10 +160,15 @@ function worksOf(nodes: Flow, filterOf: FilterLookup, copied: Set<string>): Work
   });
   // A limit or check in the namespace of a later copy only decides whether that copy is sent.
   const guardsCopy = (node: NodeContent, index: number): boolean =>
-    filterOf(node.filter)?.schema.role === 'guard' &&
+    isCheck(filterOf(node.filter)) &&
     !isClients(node) &&
     nodes.some(({ namespace }, at) => at > index && namespace === node.namespace && works[at] === 'copy');
   return nodes.map((node, index) => (guardsCopy(node, index) ? 'helper' : (works[index] ?? 'other')));
+}
+
+/** Whether the filter is a limit, a login or an address check. */
+export function isCheck(filter: Filter | undefined): boolean {
+  return filter?.schema.role === 'guard' || filter?.schema.checksAddresses?.(filter.spec) === true;
 }
 
 function combined(works: readonly Work[]): Work {
