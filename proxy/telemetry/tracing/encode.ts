@@ -3,10 +3,10 @@
 
 import { isIP } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags, type Tracer } from '@opentelemetry/api';
+import { type Attributes, SpanKind, SpanStatusCode, TraceFlags } from '@opentelemetry/api';
 import { JsonTraceSerializer, ProtobufTraceSerializer } from '@opentelemetry/otlp-transformer';
-import { resourceFromAttributes } from '@opentelemetry/resources';
-import { AlwaysOnSampler, type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace';
+import { type Resource, resourceFromAttributes } from '@opentelemetry/resources';
+import type { ReadableSpan } from '@opentelemetry/sdk-trace';
 import type { SpanCollector } from '#proxy/common/contract/units/tracing.ts';
 import { build } from '#proxy/common/process/build.ts';
 import type { Service } from './policy.ts';
@@ -28,7 +28,7 @@ export async function encodeSpans(
   const isProtobuf = protocol === 'grpc' || protocol === 'http/protobuf';
   for (let at = 0; at < batch.length; at += spansPerTurn) {
     if (at > 0) await nextTurn();
-    for (const facts of batch.slice(at, at + spansPerTurn)) spans.push(makerOf(facts.service).make(facts));
+    for (const facts of batch.slice(at, at + spansPerTurn)) spans.push(readableSpan(facts));
     if (isProtobuf) messages.push(ProtobufTraceSerializer.serializeRequest(spans.splice(0)) ?? new Uint8Array());
   }
   // Protobuf reads concatenated messages as one message and merges their lists.
@@ -38,61 +38,51 @@ export async function encodeSpans(
   return encodeJaeger(spans, protocol === 'jaeger-agent');
 }
 
-const makers = new WeakMap<Service, SpanMaker>();
-
-function makerOf(service: Service): SpanMaker {
-  let maker = makers.get(service);
-  if (maker === undefined) makers.set(service, (maker = new SpanMaker(service)));
-  return maker;
-}
-
 const kinds = { server: SpanKind.SERVER, client: SpanKind.CLIENT, internal: SpanKind.INTERNAL } as const;
+const instrumentationScope = { name: 'easegress', version: build };
+const resources = new WeakMap<Service, Resource>();
 
-/** The IDs have already been sent to servers, so the SDK is given these IDs instead of generating its own. */
-class SpanMaker {
-  private readonly tracer: Tracer;
-  private readonly ended: ReadableSpan[] = [];
-  private ids = { traceId: '', spanId: '' };
-
-  constructor({ name, attributes, spanLimits }: Service) {
-    const provider = new TracerProvider({
-      resource: resourceFromAttributes({ ...attributes, 'service.name': name }),
-      sampler: new AlwaysOnSampler(),
-      spanLimits: {
-        attributeCountLimit: limitOf(spanLimits?.attributeCountLimit),
-        attributeValueLengthLimit: limitOf(spanLimits?.attributeValueLengthLimit),
-      },
-      idGenerator: { generateTraceId: () => this.ids.traceId, generateSpanId: () => this.ids.spanId },
-      spanProcessors: [
-        {
-          onStart() {},
-          onEnd: (span) => void this.ended.push(span),
-          forceFlush: () => Promise.resolve(),
-          shutdown: () => Promise.resolve(),
-        },
-      ],
-    });
-    this.tracer = provider.getTracer('easegress', build);
-  }
-
-  make(facts: SpanFacts): ReadableSpan {
-    const { traceId, spanId, parentId, kind, attributes, time } = facts;
-    this.ids = { traceId, spanId };
-    const parent = { traceId, spanId: parentId, traceFlags: TraceFlags.SAMPLED, isRemote: kind === 'server' };
-    const context = parentId === '' ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, parent);
-    const span = this.tracer.startSpan(facts.name, { kind: kinds[kind], startTime: hrTime(time) }, context);
-    // If passed as an option of startSpan(), the attributes would be checked and copied twice.
-    span.setAttributes(attributes);
-    if ('error.type' in attributes) span.setStatus({ code: SpanStatusCode.ERROR });
-    span.end(hrTime(time + facts.durationMs));
-    const ended = this.ended.pop();
-    if (ended === undefined) throw new Error('the SDK has not recorded a span');
-    return ended;
-  }
+/** A span from the SDK's tracer would cost as much again as its encoding, mostly to check and copy the attributes. */
+function readableSpan(facts: SpanFacts): ReadableSpan {
+  const { service, traceId, spanId, parentId, kind, time } = facts;
+  const durationMs = Math.max(0, facts.durationMs);
+  const context = { traceId, spanId, traceFlags: TraceFlags.SAMPLED };
+  const isRemote = kind === 'server' && parentId !== '';
+  const { attributes, dropped } = withinLimits(facts);
+  return {
+    name: facts.name,
+    kind: kinds[kind],
+    spanContext: () => context,
+    // The encoders treat a parent with an empty ID as none.
+    parentSpanContext: { traceId, spanId: parentId, traceFlags: TraceFlags.SAMPLED, isRemote },
+    startTime: hrTime(time),
+    endTime: hrTime(time + durationMs),
+    duration: hrTime(durationMs),
+    ended: true,
+    status: { code: 'error.type' in facts.attributes ? SpanStatusCode.ERROR : SpanStatusCode.UNSET },
+    attributes,
+    droppedAttributesCount: dropped,
+    links: [],
+    droppedLinksCount: 0,
+    events: [],
+    droppedEventsCount: 0,
+    resource: resources.getOrInsertComputed(service, resourceOf),
+    instrumentationScope,
+  };
 }
 
-function limitOf(given = -1): number {
-  return given < 0 ? Number.POSITIVE_INFINITY : given;
+function resourceOf({ name, attributes }: Service): Resource {
+  return resourceFromAttributes({ ...attributes, 'service.name': name });
+}
+
+function withinLimits({ attributes, service: { spanLimits } }: SpanFacts): { attributes: Attributes; dropped: number } {
+  if (spanLimits === undefined) return { attributes, dropped: 0 };
+  const { attributeCountLimit: count, attributeValueLengthLimit: length } = spanLimits;
+  if (length <= 0 && (count < 0 || Object.keys(attributes).length <= count)) return { attributes, dropped: 0 };
+  const all = Object.entries(attributes);
+  const kept = count < 0 ? all : all.slice(0, count);
+  for (const entry of kept) if (length > 0 && typeof entry[1] === 'string') entry[1] = entry[1].slice(0, length);
+  return { attributes: Object.fromEntries(kept), dropped: all.length - kept.length };
 }
 
 function hrTime(ms: number): [seconds: number, nanoseconds: number] {
@@ -119,7 +109,7 @@ function jaegerSpan(span: ReadableSpan): Struct {
     1: signed(traceId.slice(16)),
     2: signed(traceId.slice(0, 16)),
     3: signed(spanId),
-    4: signed(span.parentSpanContext?.spanId ?? '0'),
+    4: signed(span.parentSpanContext?.spanId || '0'),
     5: span.name,
     // Flags: sampled.
     7: 1,
@@ -157,7 +147,7 @@ function zipkinSpan(span: ReadableSpan, facts: SpanFacts | undefined): object {
   return {
     traceId: shortTraceId(traceId),
     id: spanId,
-    parentId: span.parentSpanContext?.spanId,
+    parentId: span.parentSpanContext?.spanId || undefined,
     name: span.name,
     kind: zipkinKinds.get(span.kind),
     timestamp: microseconds(span.startTime),

@@ -2,7 +2,7 @@
 //
 //   begin: policy ─▶ read headers ─▶ decide ─▶ write headers          every traced request
 //   end:   sampled, slow or failed? ─▶ facts of spans ─▶ queue        only those that are kept
-//   later: batch ─▶ OpenTelemetry's SDK ─▶ collector
+//   later: batch ─▶ OpenTelemetry's encoder ─▶ collector
 
 import type { ProxyTracing, TracingContent } from '#proxy/common/contract/units/tracing.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
