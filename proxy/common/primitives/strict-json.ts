@@ -1,5 +1,6 @@
 // Parses JSON that a server will read too. A long text is measured first, because it can take thirty times its size in memory.
 
+import { parseWithDigits } from './exact-json.ts';
 import { type Mapping, tryJson } from './mapping.ts';
 import { endOfString } from './schema/json-size.ts';
 
@@ -24,17 +25,13 @@ export function parseStrictly(text: string): { readonly value: unknown } | { rea
   // Only the last of two members with one name would be checked, and some servers read the first.
   if (maxMembersIn(text) > outline.members && countPunctuation(text, ':') > outline.members)
     return { fault: 'must not have a name twice in one object' };
-  return { value: outline.hasLargeInteger ? JSON.parse(text, keepDigits) : value };
+  return { value: outline.hasLargeInteger ? parseWithDigits(text, { fromDigits: exactNumber }) : value };
 }
 
 /** `text` is a number in decimal. */
 export function exactNumber(text: string): number | bigint {
   const value = Number(text);
   return Number.isSafeInteger(value) || text.length > maxDigits || !/^-?\d+$/.test(text) ? value : BigInt(text);
-}
-
-function keepDigits(_: string, value: unknown, { source = '' } = {}): unknown {
-  return typeof value === 'number' ? exactNumber(source) : value;
 }
 
 function measure(value: unknown, depth: number, outline: Outline): void {
