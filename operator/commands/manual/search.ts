@@ -36,7 +36,8 @@ const cutoff = 0.3;
 export class ManualSearch {
   readonly #pages: readonly (readonly Indexed[])[];
   readonly #sections: readonly Section[];
-  readonly #allTerms: string;
+  /** How often each term occurs. */
+  readonly #vocabulary = new Map<string, number>();
 
   constructor(sections: readonly Section[]) {
     const field = (text: string): string => ` ${termsOf(text).join(' ')} `;
@@ -54,7 +55,9 @@ export class ManualSearch {
         }));
       },
     );
-    this.#allTerms = this.#pages.flatMap((parts) => parts.map((one) => one.title + one.heading + one.text)).join('');
+    for (const { title, heading, text } of this.#pages.flat())
+      for (const term of (title + heading + text).split(' '))
+        this.#vocabulary.set(term, (this.#vocabulary.get(term) ?? 0) + 1);
   }
 
   find(query: string): Found {
@@ -73,11 +76,11 @@ export class ManualSearch {
   /** A word that the manual lacks may be incomplete, because the reader is still typing, or it may be misspelt. */
   #termsOfQuery(query: string): string[] {
     return termsOf(query).flatMap((term) => {
-      if (this.#allTerms.includes(` ${term} `)) return term;
+      if (this.#vocabulary.has(term)) return term;
       if (!/^[a-z]{3,}$/.test(term)) return [];
-      const completions = this.#allTerms.match(new RegExp(`(?<= )${term}\\w+`, 'g')) ?? [];
-      const [commonest] = [...Map.groupBy(completions, String)].toSorted((a, b) => b[1].length - a[1].length);
-      return commonest?.[0] ?? (term.length > 5 ? nearest(term, new Set(this.#allTerms.split(' '))) : null) ?? [];
+      const completions = this.#vocabulary.entries().filter(([known]) => known.startsWith(term));
+      const [commonest] = [...completions].toSorted((a, b) => b[1] - a[1]);
+      return commonest?.[0] ?? (term.length > 5 ? nearest(term, this.#vocabulary.keys()) : null) ?? [];
     });
   }
 
