@@ -24,7 +24,7 @@ import { proxySettingsSchema } from '#proxy/settings.ts';
 import { connectTimeoutMs } from '#proxy/upstream/connections/connect.ts';
 import { concurrentChecks } from '#proxy/upstream/health/health-checker.ts';
 import { checkedBodyBytes } from '#proxy/upstream/health/health-probe.ts';
-import { freelyKept, maxIdleConnections } from '#proxy/upstream/connections/idle.ts';
+import { freelyKept, keptInPause, maxIdleConnections } from '#proxy/upstream/connections/idle.ts';
 import { idleTimeoutMs } from '#proxy/upstream/connections/pool.ts';
 import { webhookBounds } from '#operator/control/admission/server.ts';
 import { defaultTimeout } from '#operator/dialects/ingress/compile/backends.ts';
@@ -300,7 +300,7 @@ function connections(): Row[] {
     ],
     [
       'idle upstream connections per data thread',
-      count(freelyKept),
+      `${count(freelyKept)}, or ${count(keptInPause.connections)} after ${keptInPause.afterMs / 1000} s without a request`,
       '`maxIdleConns` of the Proxy filter',
       `the ones idle for longest are closed after a second, above ${count(maxIdleConnections)} at once; \`easegress_upstream_idle_connections\``,
     ],

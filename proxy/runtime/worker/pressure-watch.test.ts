@@ -6,7 +6,10 @@ import { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { createThreadLoads, ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
-import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
+import { lastRequest } from '#proxy/common/process/v8/at-rest.ts';
+import { IdleBudget, IdleConnections, type IdleEntry } from '#proxy/upstream/connections/idle.ts';
+import { DeadlineQueue } from '#proxy/upstream/resilience/deadlines.ts';
+import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { PressureWatch } from './pressure-watch.ts';
 
 const mebibyte = 1024 * 1024;
@@ -45,6 +48,36 @@ it.each([
     ...('other' in expected && expected.other !== null && { excessDescriptors: expect.any(Number) }),
   });
   expect(loads.ticks(0)).toBe(1);
+});
+
+it.each([
+  ['closes idle connections above 1,024 in a pause, a few at a time', 5000, [1244, 1024, 1024]],
+  ['keeps idle connections while requests arrive', 1000, [1500, 1500, 1500]],
+])('%s', (_, pauseMs, expected) => {
+  const [clock, idle] = [new FakeClock(), new IdleConnections(() => {})];
+  const budget = new IdleBudget(2000, 2000, new DeadlineQueue(90_000, clock), idle);
+  while (idle.total < 1500) {
+    const links = { previous: null, next: null, older: null, newer: null };
+    const entry: IdleEntry = { ...links, due: 0, expire: () => budget.remove(entry) };
+    budget.add(entry);
+  }
+  clock.advance(pauseMs);
+  lastRequest.at = performance.now() - pauseMs;
+  using watch = new PressureWatch({
+    index: 0,
+    threads: 1,
+    readMemory: () => ({ used: 0, limit: Infinity }),
+    descriptors: Infinity,
+    clients: new ClientSlots(1000),
+    loads: new ThreadLoads(createThreadLoads(1)),
+    backlog: new Backlog(true),
+    idle,
+    report() {},
+  });
+  for (const total of expected) {
+    watch.sweep(0);
+    expect(idle.total).toBe(total);
+  }
 });
 
 function watchOfHeap() {

@@ -4,6 +4,7 @@
 
 import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/container-memory.ts';
 import { pauseOptimizer } from '#proxy/common/node-internals/compiler-flags.ts';
+import { lastRequest } from '#proxy/common/process/v8/at-rest.ts';
 import { GarbageLimit, type Heap } from '#proxy/common/process/v8/garbage-limit.ts';
 import { memoryFor } from '#proxy/common/process/memory-room.ts';
 import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
@@ -21,7 +22,7 @@ import {
 } from '#proxy/protocols/exchange/pressure.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
 import type { ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
-import type { IdleConnections } from '#proxy/upstream/connections/idle.ts';
+import { type IdleConnections, keptInPause } from '#proxy/upstream/connections/idle.ts';
 import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
 import { type PoolRefusals, takePoolRefusals } from '#proxy/upstream/resilience/shedding.ts';
 
@@ -61,6 +62,8 @@ const criticalMemoryShare = 0.9;
 const bytesOfCall = 52 * 1024;
 /** In a longer overload, faster code is worth the CPU that compiling takes. */
 const maxOptimizerPauseMs = 60_000;
+/** Closing this many idle connections would delay a request that ends the pause by a few milliseconds. */
+const maxClosedPerSweep = 256;
 
 export class PressureWatch implements Swept, Disposable {
   private readonly deps: PressureDeps;
@@ -93,6 +96,8 @@ export class PressureWatch implements Swept, Disposable {
       shortageOf('descriptors', sockets, descriptors, threads) ??
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
+    if (performance.now() - lastRequest.at >= keptInPause.afterMs)
+      idle.closeOldest(Math.min(maxClosedPerSweep, idle.total - keptInPause.connections));
     const isOverloaded = this.deps.backlog.isOverloaded || this.deps.handshakes?.isOverloaded === true;
     this.pauseOptimizerInRush(now, isOverloaded);
     if (now - this.reportedAt >= recentMs) this.report(now);

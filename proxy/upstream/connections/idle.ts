@@ -10,6 +10,8 @@ import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
  * so a few hundred Services need some thousand connections, and opening one costs more CPU than a request.
  */
 export const freelyKept = 4096;
+/** A thread keeps fewer once its requests have paused for `afterMs`, so that it gives their memory back when it rests. */
+export const keptInPause = { connections: 1024, afterMs: 5000 } as const;
 /** The hard limit, equal to a single upstream's default. */
 export const maxIdleConnections = 10_240;
 const restMs = 1000;
@@ -57,7 +59,7 @@ export class IdleConnections {
     }
   }
 
-  /** For a shortage of descriptors or memory. Closes up to `count` connections that have been idle for a second. */
+  /** For a shortage of descriptors or memory, and for a pause. Closes up to `count` connections that have been idle for a second. */
   closeOldest(count: number): void {
     for (let closed = 0; closed < count; closed++) {
       const { first } = this;
