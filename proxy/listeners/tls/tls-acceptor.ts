@@ -23,6 +23,8 @@ import { constants } from 'node:crypto';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
+import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { addressOf, setVerification } from '#proxy/protocols/http/server-context.ts';
 import { tieTransport, guarded } from '#proxy/protocols/http/socket-events.ts';
@@ -123,6 +125,8 @@ export class TlsAcceptor {
   private readonly owner: TlsOwner;
   private readonly content: TlsContent;
   private readonly contexts: TlsContexts;
+  /** By a digest of the certificate and its key, because many namespaces often have a copy of one wildcard certificate. */
+  private readonly sharedContexts = new WeakValueMap<SecureContext>();
   /** By the addresses of both ends, oldest first. Shared with variants, because the limit is that of the port. */
   private pending = new Map<string, Socket>();
   /** For a host with client certificates. All clients are admitted, and each request checks the result. */
@@ -416,7 +420,8 @@ export class TlsAcceptor {
 
   private createContext(served: ServedCertificate): SecureContext | null {
     try {
-      return createSecureContext(this.contextOptions(served));
+      const digest = sha256Hex(JSON.stringify([served.content.certificate, served.content.key]));
+      return this.sharedContexts.getOrInsert(digest, () => createSecureContext(this.contextOptions(served)));
     } catch (error) {
       this.deps.onUnusable(served.name, messageOf(error));
       return null;
