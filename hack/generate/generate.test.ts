@@ -3,7 +3,7 @@ import path from 'node:path';
 import { load } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { filterKinds, filterMetrics } from '#proxy/filters/index.ts';
+import { filterKinds, filterMetrics, kindsWithoutEvents } from '#proxy/filters/index.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { walkFields } from '#proxy/common/primitives/schema/shape.ts';
 import { readFilter } from '#operator/resources/pipeline/filter-entry.ts';
@@ -71,6 +71,8 @@ describe('the filter folders, lists, documents and samples', () => {
     for (const schema of schemas)
       expect(filters.get(schema.kind)?.schema, schema.kind).toBe(schema.expandsTo ?? schema);
     for (const [kind, { schema }] of filters) expect(filterMetrics.get(kind), kind).toBe(schema.metrics);
+    const counting = schemas.filter(({ events, runsModule }) => events !== undefined || runsModule === true);
+    for (const { kind } of counting) expect(kindsWithoutEvents).not.toContain(kind);
   });
 
   it.each(schemas.map((schema) => schema.kind))('hold schema, filter and tests of %s', async (kind) => {

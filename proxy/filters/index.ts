@@ -6,6 +6,7 @@
 import type { FilterMetrics } from '#proxy/common/contract/filter-schema.ts';
 import type { FilterDefinition } from '#proxy/pipeline/filter.ts';
 import { functionMetrics } from './function/metrics.ts';
+import { proxyCounts } from './proxy/counts.ts';
 
 const loaders: Readonly<Record<string, () => Promise<FilterDefinition>>> = {
   AIGatewayProxy: async () => (await import('./ai-gateway-proxy/filter.ts')).aiGatewayProxy,
@@ -63,6 +64,14 @@ export const filterKinds: readonly string[] = Object.keys(loaders);
 
 /** The `metrics` of schemas, by kind. /metrics lists their families even before the kind is loaded. */
 export const filterMetrics: ReadonlyMap<string, FilterMetrics> = new Map([['Function', functionMetrics]]);
+
+/** The most common kinds that have no `events`. */
+export const kindsWithoutEvents: readonly string[] = ['CORSAdaptor', 'EnvoyEdge', 'Rewriter'];
+
+/** False if a filter is known to count no events, so that the main thread need not load its kind. */
+export function mayCountEvents(kind: string, spec: Readonly<Record<string, unknown>>): boolean {
+  return kind === 'Proxy' ? proxyCounts(spec) : !kindsWithoutEvents.includes(kind);
+}
 
 const loaded = new Map<string, FilterDefinition>();
 

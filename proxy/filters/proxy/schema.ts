@@ -6,12 +6,13 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, integer, list } from '#proxy/common/primitives/schema/fields.ts';
 import { defineFilterSchema, type PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import { compressionEvents, proxyCompressionSchema } from '#proxy/toolkit/compression/compression-schema.ts';
-import { cacheEvents, hasCache } from '#proxy/toolkit/cache/schema.ts';
+import { cacheEvents } from '#proxy/toolkit/cache/schema.ts';
 import { checkDescriptors } from '#proxy/toolkit/pools/grpc-json-schema.ts';
 import { checkMtls, mtlsSchema, needsTlsServer } from '#proxy/toolkit/pools/mtls-schema.ts';
 import { poolAccess, tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 import { checkMainPool, checkPool } from '#proxy/toolkit/pools/pool-rules.ts';
 import { backendPoolSchema, poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
+import { proxyCounts } from './counts.ts';
 
 const bytes = Number.MAX_SAFE_INTEGER;
 
@@ -91,10 +92,7 @@ export const proxySchema = defineFilterSchema({
   untrusted: 'yes',
   servesBackendPools: true,
   events: [...compressionEvents, 'mirrored', 'mirror_failed', 'mirror_dropped', ...cacheEvents],
-  counts: (filter) =>
-    [filter, filter['pools']].flat().some(compresses) ||
-    filter['mirrorPool'] !== undefined ||
-    hasCache(filter['pools']),
+  counts: proxyCounts,
   pools: (filter) => {
     let candidates = 0;
     const uses = filter.pools.map((pool, index): PoolUse => ({
@@ -166,7 +164,3 @@ export const proxySchema = defineFilterSchema({
     }),
   ],
 });
-
-function compresses(filterOrPool: unknown): boolean {
-  return typeof filterOrPool === 'object' && filterOrPool !== null && 'compression' in filterOrPool;
-}

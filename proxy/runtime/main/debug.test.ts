@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { loadFilters } from '#proxy/filters/index.ts';
 import { pipelineUnit, upstreamUnit } from '#test/support/fixtures/units.ts';
 import { wire } from '#test/support/fixtures/wire-units.ts';
-import { redactUnit } from './debug.ts';
+import { describeUnits, redactUnit } from './debug.ts';
+import { UnitTable } from './unit-table.ts';
 
 const canary = 'canary-4711';
 
@@ -21,6 +22,13 @@ describe('units on a debug page', () => {
     const shown = JSON.stringify(redactUnit(wire(pipelineUnit('pipeline/a', [], { filters: [filter] }))));
     expect(shown).not.toContain(canary);
     expect(shown).toContain('"kind":"Unknown"');
+  });
+
+  it('show the spec of a filter whose kind the main thread has not needed before', async () => {
+    const filter = { name: 'x', kind: 'CORSAdaptor', spec: { allowedOrigins: ['https://a.test'] }, upstreams: {} };
+    const units = new UnitTable();
+    units.accepted.set(wire(pipelineUnit('pipeline/a', [], { filters: [filter] })));
+    expect(await describeUnits({ units }, {})).toMatchObject({ units: [{ content: { filters: [filter] } }] });
   });
 
   it('show no hash from which a password could be guessed', async () => {

@@ -309,11 +309,15 @@ class ThreadPlane implements ServingPlane {
     const units = ofKind(change, 'pipeline');
     const missing = units.flatMap(kindsOf).filter((kind) => !this.deps.pipeline.filters.has(kind));
     const failures = missing.length === 0 ? null : await this.deps.loadFilters(missing);
+    const lacksSteps = (unit: Unit<'pipeline'>): boolean => this.pipelines.mustLoadSteps(unit);
+    const stepFailure = units.some(lacksSteps) ? await this.pipelines.loadSteps().catch(String) : undefined;
     if (this.preparing !== change) return;
     const late: Promise<void>[] = [];
     for (const unit of units) {
       attempt(change, unit, () => {
         if (failures !== null) checkLoaded(unit, failures);
+        if (lacksSteps(unit))
+          throw new Error(`cannot load the code of steps: ${String(stepFailure)}; restart the proxy`);
         const staged = this.pipelines.prepare(unit);
         if (staged instanceof Promise) late.push(this.stageLater(change, unit, staged));
         else change.staged.set(unit.name, staged);

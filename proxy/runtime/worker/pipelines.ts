@@ -7,11 +7,11 @@
 import { resultWithin } from '#proxy/common/process/clock.ts';
 import { ParallelNode } from '#proxy/pipeline/parallel.ts';
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import { allNodes } from '#proxy/common/contract/units/flow.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import type { KeptUpstream } from '#proxy/pipeline/instance.ts';
 import { preparePipeline, type PipelineInstance, type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 import { AbandonedWorkflows } from '#proxy/pipeline/workflow.ts';
-import { StepNode } from '#proxy/toolkit/steps/step.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { PrebuiltFilters } from './prebuilt-filters.ts';
@@ -25,7 +25,7 @@ const minCleanUpMs = 1000;
 
 export class Pipelines {
   readonly slots = new References<Slot>((name) => ({ name, current: null }));
-  private readonly deps: Omit<PipelineDeps, 'previous'>;
+  private deps: Omit<PipelineDeps, 'previous'>;
   private readonly abandoned: AbandonedWorkflows;
   /** The replaced and removed instances that still have requests. */
   readonly retired = new Set<PipelineInstance>();
@@ -37,12 +37,22 @@ export class Pipelines {
   constructor(deps: Omit<PipelineDeps, 'previous'>, onRetiredCount: (count: number) => void = () => {}) {
     this.onRetiredCount = onRetiredCount;
     this.abandoned = new AbandonedWorkflows(deps);
-    const stepDeps = { now: deps.now, random: deps.random, abandoned: this.abandoned };
     const waitUntil = (work: Promise<void>): void => {
       const tracked = work.finally(() => this.cleanUps.delete(tracked));
       this.cleanUps.add(tracked);
     };
-    this.deps = { ...deps, waitUntil, createStep: (parts) => new StepNode(parts, stepDeps) };
+    this.deps = { ...deps, waitUntil };
+  }
+
+  /** The code of steps and their templates takes over a megabyte, so it is only loaded for the first step. */
+  mustLoadSteps({ content }: Unit<'pipeline'>): boolean {
+    return this.deps.createStep === undefined && allNodes(content.flow).some(({ request }) => request !== undefined);
+  }
+
+  async loadSteps(): Promise<void> {
+    const { StepNode } = await import('#proxy/toolkit/steps/step.ts');
+    const stepDeps = { now: this.deps.now, random: this.deps.random, abandoned: this.abandoned };
+    this.deps = { ...this.deps, createStep: (parts) => new StepNode(parts, stepDeps) };
   }
 
   /** Throws or rejects if the build fails. */

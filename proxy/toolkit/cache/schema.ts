@@ -84,14 +84,6 @@ export function cacheWarnings(spec: MemoryCacheSpec): [path: string, message: st
   return found;
 }
 
-/** For `pools` that have not been validated. */
-export function hasCache(pools: unknown): boolean {
-  return (
-    Array.isArray(pools) &&
-    pools.some((pool: unknown) => typeof pool === 'object' && pool !== null && 'memoryCache' in pool)
-  );
-}
-
 export const cacheEvents = [
   'cache_hit',
   'cache_stale',

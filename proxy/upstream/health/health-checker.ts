@@ -7,10 +7,9 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { endpointServers } from '../connections/endpoint-servers.ts';
 import { runProbe } from './health-probe.ts';
 import type { UpstreamDeps } from '../deps.ts';
-import { endpointOf } from '../connections/pool.ts';
+import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
 import { contain } from '#proxy/common/process/contain.ts';
-import { createUpstream } from '../upstream-instance.ts';
 import { needsLookup } from '../connections/http-proxy.ts';
 
 /** Per checker. Further checks wait for their turn. */
@@ -160,6 +159,9 @@ export class HealthChecker implements Disposable {
   ): Promise<string | null> {
     const { scheme = server.scheme, port = server.port } = probe;
     const { title, proxyProtocol, health } = content;
+    // Many proxies have no health checks, and their main thread then needs no HTTP clients.
+    const { createUpstream } = await import('../upstream-instance.ts');
+    if (stopped.signal.aborted) return null;
     const upstream = createUpstream(
       title,
       {
@@ -217,12 +219,12 @@ function addressesOf(content: UpstreamContent, endpoints: EndpointsContent | nul
   const add = (server: Server): void => {
     const known = Object.hasOwn(resolved, server.host) ? resolved[server.host] : [];
     for (const address of needsLookup(server) ? (known ?? []) : [server.host]) {
-      found.set(endpointOf({ address, port: server.port }), { server, address });
+      found.set(joinHostPort(address, server.port), { server, address });
     }
   };
   for (const server of content.servers) add(server);
   for (const server of endpointServers(endpoints, found.size > 0, content.endpointScheme)) {
-    found.set(endpointOf({ address: server.ip, port: server.port }), { server, address: server.ip });
+    found.set(joinHostPort(server.ip, server.port), { server, address: server.ip });
   }
   return found;
 }

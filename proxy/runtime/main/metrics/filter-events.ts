@@ -5,7 +5,7 @@ import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import { eventSeries, meterSeries } from '#proxy/common/contract/filter-schema.ts';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { countingFields, upstreamEvents, upstreamEventSeries } from '#proxy/common/contract/reports/upstream-events.ts';
-import { filterMetrics, loadedFilters, loadFilters } from '#proxy/filters/index.ts';
+import { filterMetrics, loadedFilters, loadFilters, mayCountEvents } from '#proxy/filters/index.ts';
 import { labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { Family, SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import type { EventFamily, SeriesFamily } from '#proxy/common/process/metrics/series-text.ts';
@@ -38,7 +38,7 @@ export class FilterEvents {
 
   /** Loads the schemas that `assign` needs. The data threads report a kind that cannot be loaded. */
   async load(units: readonly WireUnit[]): Promise<void> {
-    await loadFilters(units.flatMap((unit) => filtersOf(unit).map(({ kind = '' }) => kind)));
+    await loadFilters(units.flatMap((unit) => countingFiltersOf(unit).map(({ kind = '' }) => kind)));
   }
 
   /** Name → slot, for the threads. */
@@ -123,7 +123,7 @@ function countersOf(unit: WireUnit): readonly Counters[] {
       },
     ];
   }
-  return filtersOf(unit).flatMap(({ name = '', kind = '', spec }): readonly Counters[] => {
+  return countingFiltersOf(unit).flatMap(({ name = '', kind = '', spec }): readonly Counters[] => {
     const metered = meterFamilies.get(kind);
     if (metered !== undefined) {
       const label = `${unit.origins[0]?.namespace ?? unit.name}/${String(spec?.[metered.label])}`;
@@ -131,7 +131,6 @@ function countersOf(unit: WireUnit): readonly Counters[] {
     }
     const schema = loadedFilters.get(kind)?.schema;
     if (schema === undefined || (schema.events === undefined && schema.runsModule !== true)) return none;
-    if (schema.counts?.(spec ?? {}) === false) return none;
     const family = families.get(kind) ?? { events: schema.events ?? [] };
     families.set(kind, family);
     return [
@@ -144,7 +143,11 @@ function countersOf(unit: WireUnit): readonly Counters[] {
   });
 }
 
-function filtersOf({ kind, content }: WireUnit): readonly ConfiguredFilter[] {
+function countingFiltersOf(unit: WireUnit): readonly ConfiguredFilter[] {
+  return filtersOf(unit).filter(({ kind = '', spec }) => mayCountEvents(kind, spec ?? {}));
+}
+
+export function filtersOf({ kind, content }: WireUnit): readonly ConfiguredFilter[] {
   const { filters } = (content ?? {}) as Readonly<Record<string, unknown>>;
   return kind === 'pipeline' && Array.isArray(filters) ? (filters as readonly ConfiguredFilter[]) : [];
 }
