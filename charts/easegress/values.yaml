@@ -650,9 +650,9 @@ proxy:
   podAnnotations: {}
   # Additional labels of Pods.
   podLabels: {}
-  # Resource requests and limits of a Pod.
+  # Resource requests and limits of a Pod. The memory covers two data threads and 1,000 Services.
   resources:
-    requests: { cpu: 200m, memory: 256Mi }
+    requests: { cpu: 200m, memory: 320Mi }
   # Labels that a node must have to run these Pods.
   nodeSelector: {}
   # Node taints that Pods tolerate.

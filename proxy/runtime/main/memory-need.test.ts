@@ -1,9 +1,20 @@
+import { readFileSync } from 'node:fs';
+import { load } from 'js-yaml';
 import { expect, it } from 'vitest';
 import { logTo } from '#proxy/common/process/log.ts';
 import { knownCustomersKey } from '#proxy/filters/waiting-room/limits.ts';
 import { MemoryNeed } from './memory-need.ts';
 
 const mebibyte = 2 ** 20;
+
+/** The memory of a proxy in a file of the chart's values, in MiB. */
+function memoryOf(file: string, field: 'requests' | 'limits'): number {
+  const text = readFileSync(new URL(`../../../charts/easegress/${file}`, import.meta.url), 'utf8');
+  const { memory } = (load(text) as { proxy: { resources: Record<typeof field, { memory: string }> } }).proxy.resources[
+    field
+  ];
+  return Number.parseInt(memory, 10) * (memory.endsWith('Gi') ? 1024 : 1);
+}
 
 function proxyWith(threads: number, limitMiB: number) {
   const warnings: Record<string, unknown>[] = [];
@@ -40,33 +51,42 @@ it('names the limit that is enough, and suggests fewer threads only where there 
   const [several, one] = [proxyWith(3, 512), proxyWith(1, 256)];
   several.setRoutes(10_000);
   one.setRoutes(10_000);
-  expect(several.warnings).toMatchObject([{ units: 70_000, threads: 3, neededMiB: 876, limitMiB: 512 }]);
-  expect(several.warnings[0]?.remedy).toContain('above 1095 MiB, or lower --threads');
-  expect(one.warnings[0]?.remedy).toContain('above 480 MiB;');
+  expect(several.warnings).toMatchObject([{ units: 70_000, threads: 3, neededMiB: 935, limitMiB: 512 }]);
+  expect(several.warnings[0]?.remedy).toContain('above 1168 MiB, or lower --threads');
+  expect(one.warnings[0]?.remedy).toContain('above 505 MiB;');
 });
 
 it('warns while the routes still fit, and again only when they have grown by a tenth', () => {
   const { warnings, setRoutes } = proxyWith(2, 512);
-  for (const routes of [4000, 5000, 5000, 4000, 5100, 6500]) setRoutes(routes);
-  expect(warnings.map(({ neededMiB }) => neededMiB)).toEqual([415, 480]);
+  for (const routes of [3000, 4000, 4000, 3000, 4100, 5500]) setRoutes(routes);
+  expect(warnings.map(({ neededMiB }) => neededMiB)).toEqual([411, 476]);
 });
 
 it('counts a replaced unit once, and a removed unit no longer', () => {
   const { need, setRoutes } = proxyWith(1, 512);
   for (const routes of [1024, 2048, 1024]) setRoutes(routes);
-  expect(need.bytes / mebibyte).toBe(60 + 8 + 70 + 18);
+  expect(need.bytes / mebibyte).toBe(60 + 8 + 70 + 18 + (1000 * 20) / 1024);
 });
 
-it('keeps the values for production below the alerts, with all tables in use but without a waiting room', () => {
-  const { need, warnings, setRoutes } = proxyWith(2, 1024);
-  const cacheMiB = 1024 / 8;
-  const arena = { openedTableBytes: 38 * mebibyte, isLeased: (key: string) => key !== knownCustomersKey };
+it("fits two threads and 1,000 Services into the chart's default request", () => {
+  const { need, setRoutes } = proxyWith(2, Infinity);
+  setRoutes(1000);
+  expect(need.bytes / mebibyte + (500 * 50) / 1024).toBeLessThan(memoryOf('values.yaml', 'requests'));
+});
+
+it.each([
+  { tables: 'no tables', routes: 5000, connections: 2500, usesTables: false },
+  { tables: 'all tables', routes: 3000, connections: 1500, usesTables: true },
+])('keeps the values for production below the alerts, with $tables', ({ routes, connections, usesTables }) => {
+  const limitMiB = memoryOf('values-production.yaml', 'limits');
+  const { need, warnings, setRoutes } = proxyWith(2, limitMiB);
+  const cacheMiB = limitMiB / 8;
+  const arena = { openedTableBytes: usesTables ? 38 * mebibyte : 0, isLeased: () => usesTables };
   need.optional = { arena, cache: { copyBytes: (cacheMiB / 16) * mebibyte } };
-  setRoutes(5000);
+  setRoutes(routes);
   expect(warnings).toEqual([]);
-  setRoutes(4000);
-  const [connectionsMiB, statisticsMiB] = [(2500 * 50) / 1024, 1024 / 32];
-  expect(need.bytes / mebibyte + connectionsMiB + statisticsMiB + 1.04 * cacheMiB).toBeLessThan(0.75 * 1024);
+  const [connectionsMiB, statisticsMiB] = [(connections * 50) / 1024, limitMiB / 32];
+  expect(need.bytes / mebibyte + connectionsMiB + statisticsMiB + 1.04 * cacheMiB).toBeLessThan(0.75 * limitMiB);
 });
 
 it('adds the customers of waiting rooms once for each thread', () => {

@@ -19,6 +19,8 @@ const mainThread = { base: 60 * mebibyte, perRoute: 8 * kibibyte };
 const dataThread = { base: 70 * mebibyte, perRoute: 18 * kibibyte };
 /** A main thread that serves requests itself saves the code and heap of a worker. */
 const servingMainThread = { ...dataThread, base: 30 * mebibyte };
+/** Idle connections to servers and the statistics of endpoints. Both are bounded, so only the first routes add to them. */
+const traffic = { perRoute: 20 * kibibyte, maxRoutes: 1000 };
 /** The figures were measured with Ingresses that have one path, their own Service, and two ports. */
 const unitsPerRoute = 7;
 /** The warning is repeated when the estimate has grown by this factor. */
@@ -46,7 +48,7 @@ export class MemoryNeed {
     this.log = log;
   }
 
-  /** The estimate for the latest change, without connections, statistics and the cache's store. */
+  /** The estimate for the latest change, without client connections, the statistics of busy routes and the cache's store. */
   get bytes(): number {
     const { units, threads, optional } = this;
     return routeBytes(units, threads) + (optional === null ? 0 : optionalBytes(optional, threads));
@@ -75,8 +77,11 @@ export class MemoryNeed {
 }
 
 function routeBytes(units: number, threads: number): number {
-  const bytesOf = ({ base, perRoute }: typeof mainThread): number => base + (units / unitsPerRoute) * perRoute;
-  return Math.round(bytesOf(mainThread) + (threads === 0 ? bytesOf(servingMainThread) : threads * bytesOf(dataThread)));
+  const routes = units / unitsPerRoute;
+  const bytesOf = ({ base, perRoute }: typeof mainThread): number => base + routes * perRoute;
+  const trafficBytes = Math.min(routes, traffic.maxRoutes) * traffic.perRoute;
+  const threadBytes = bytesOf(threads === 0 ? servingMainThread : dataThread) + trafficBytes;
+  return Math.round(bytesOf(mainThread) + Math.max(1, threads) * threadBytes);
 }
 
 function optionalBytes({ arena, cache }: OptionalMemory, threads: number): number {
