@@ -7,6 +7,8 @@ import { identityOf } from '#proxy/common/contract/units/identity.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { checkBinaryMetadata } from '#proxy/protocols/exchange/grpc.ts';
+import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import type { CallEnd } from '#proxy/protocols/exchange/outcome.ts';
 import { asksUpgrade } from '#proxy/protocols/http/client-exchange.ts';
 import { joinedPath } from '#proxy/common/primitives/paths/path-rewrite.ts';
@@ -189,6 +191,12 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
     // The refusal skips the policies, because current routes may share the circuit breaker.
     if (this.isWithdrawn || request.isProbe) return this.attempt(request, callbacks, null);
+    const malformed = request.method === 'POST' ? checkBinaryMetadata(request.headers) : null;
+    if (malformed !== null) {
+      const problem = `the header ${quoted(malformed)} must be in base64, because its name ends in "-bin"`;
+      callbacks.error(new ProxyError('BadRequest', problem));
+      return noCall;
+    }
     return this.policies?.send(request, callbacks, waited) ?? this.attempt(request, callbacks, null);
   }
 

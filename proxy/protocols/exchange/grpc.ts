@@ -5,7 +5,7 @@
 import { STATUS_CODES } from 'node:http';
 import { type ProxyErrorCode, proxyErrors } from './error.ts';
 import type { ResponseHead } from './exchange.ts';
-import { HeaderList } from './headers.ts';
+import { HeaderList, sameName } from './headers.ts';
 
 const contentType = 'application/grpc';
 
@@ -13,6 +13,27 @@ const contentType = 'application/grpc';
 export function isGrpc(headers: HeaderList): boolean {
   const value = headers.get('content-type');
   return value !== undefined && value.startsWith(contentType);
+}
+
+/**
+ * For a gRPC call, returns the name of binary metadata that is not base64, and removes the spaces from lists of values.
+ * After either fault, grpc-java closes the connection, which also carries the calls of other clients.
+ */
+export function checkBinaryMetadata(headers: HeaderList): string | null {
+  // grpc-java ignores the case of the content type.
+  if (headers.get('content-type')?.toLowerCase().startsWith(contentType) !== true) return null;
+  const { names, values } = headers;
+  for (let i = 0; i < names.length; i++) {
+    const name = names[i] as string;
+    if (!sameName(name.slice(-4), '-bin')) continue;
+    const value = (values[i] = (values[i] as string).replaceAll(/\s/g, ''));
+    try {
+      for (const part of value.split(',')) Uint8Array.fromBase64(part);
+    } catch {
+      return name;
+    }
+  }
+  return null;
 }
 
 /** UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS, which correspond to 5xx. Clients cause the others. */

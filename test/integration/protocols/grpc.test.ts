@@ -104,6 +104,20 @@ describe("the gateway's own response to a gRPC call", () => {
     expect(ownAnswer(client, 1)).toEqual(words('3', 'gateway: 400 Bad Request'));
   });
 
+  it('is INVALID_ARGUMENT for binary metadata that is not base64, which would make a server close its connection', async () => {
+    const { client, origin, world } = await place();
+    await client.headers(1, [...call, ['x-key-bin', '!!']]).untilDone(1);
+    expect(ownAnswer(client, 1)).toEqual(words('3', 'gateway: 400 Bad Request'));
+    await world.waitForRecords(1);
+    expect(world.record.errorDetail).toContain('"x-key-bin" must be in base64');
+    client.headers(3, [...call, ['x-key-bin', 'YQ==, Yg'], ['x-empty-bin', ''], ['x-cabin', '!!']]);
+    client.headers(5, [...head, ['content-type', 'application/json'], ['x-key-bin', '! !']]);
+    const { heads } = await origin.request(0, 3);
+    const valuesOf = (stream: number) => heads.get(stream)?.[0]?.headers.values ?? [];
+    expect(valuesOf(1)).toEqual(expect.arrayContaining(['YQ==,Yg', '', '!!']));
+    expect(valuesOf(3)).toContain('! !');
+  });
+
   it('is plain HTTP for other requests', async () => {
     const { client } = await place({ server: { port: await reservePort(), protocol: 'http2' } });
     await client.headers(1, [...head, ['content-type', 'application/json']]).untilDone(1);

@@ -33,7 +33,6 @@ import {
   errorBody,
   isStep,
   Refusal,
-  requestMetadata,
   serverErrorBody,
   timeoutOf,
 } from './connect.ts';
@@ -126,7 +125,8 @@ export class JsonCall extends PoolCall {
     const { response } = this.ctx;
     if (response instanceof UpstreamResponse) {
       const { code, status } = cause;
-      const isShown = cause instanceof NoReflection || code === 'PayloadTooLarge' || status === 504;
+      const isShown =
+        cause instanceof NoReflection || code === 'PayloadTooLarge' || code === 'BadRequest' || status === 504;
       response.headers.set('Content-Type', 'application/json');
       response.body = new BufferBody(
         errorBody(grpcStatusOf(code, status), isShown ? cause.message : grpcMessageOf(code, status)),
@@ -184,7 +184,7 @@ export class JsonCall extends PoolCall {
 
   private send(target: string, method: DescMethod, message: Buffer): void {
     const { ctx, request, deadline } = this;
-    const headers = requestMetadata(request.headers);
+    const headers = copyMetadata(request.headers);
     headers.append('content-type', 'application/grpc');
     headers.append('grpc-accept-encoding', 'identity');
     const timeLimit = this.settings?.timeLimit ?? 0;

@@ -2,7 +2,6 @@
 // metadata. https://connectrpc.com/docs/protocol
 
 import { bytesFields, lastField } from '#proxy/common/primitives/protobuf.ts';
-import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { unescapeBytes } from '#proxy/toolkit/variables/bytes.ts';
@@ -100,27 +99,4 @@ export function copyMetadata({ names, values }: HeaderList, target = new HeaderL
     if (!notMetadata.test(name)) target.append(prefix + name, values[index] as string);
   }
   return target;
-}
-
-/**
- * The metadata of a client's request, with each binary value in its own field and in plain base64. Throws a Refusal.
- * For any other value, grpc-java closes the connection, which also carries the calls of other clients.
- */
-export function requestMetadata(headers: HeaderList): HeaderList {
-  const { names, values } = copyMetadata(headers);
-  const metadata = new HeaderList();
-  for (const [index, name] of names.entries()) {
-    const value = values[index] as string;
-    if (!/-bin$/i.test(name)) metadata.append(name, value);
-    else for (const part of value.split(',')) metadata.append(name, plainBase64(name, part));
-  }
-  return metadata;
-}
-
-function plainBase64(header: string, text: string): string {
-  try {
-    return Uint8Array.fromBase64(text).toBase64({ omitPadding: true });
-  } catch {
-    throw new Refusal(400, `the header ${quoted(header)} must be in base64, because its name ends in "-bin"`);
-  }
 }
