@@ -76,7 +76,8 @@ export class Clients {
     const tls = { servername: site.host, ALPNProtocols: [protocol], secureContext, session, rejectUnauthorized: false };
     const socket = connect({ ...tcp, ...tls }).setNoDelay();
     socket.on('session', (ticket: Buffer) => this.tickets.set(site, ticket));
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(patienceMs) });
+    using _timeout = setTimeout(() => socket.destroy(new Error(`no handshake for ${patienceMs} ms`)), patienceMs);
+    await once(socket, 'secureConnect');
     if (socket.isSessionReused() || socket.getPeerX509Certificate()?.checkHost(site.host) !== undefined) return socket;
     socket.destroy();
     throw new Error('the certificate is not for this host');
