@@ -75,20 +75,25 @@ export const kafka = defineFilter({
         queued.isDone = true;
         deliveries.set(queued, promise);
       }
+      // A flow may end at the result by its `jumpIf`, unless the request is already on its way to the backend.
+      let mayEndFlow = ctx.copy === 'beforeBackend' && ctx.isTolerated('parseErr');
       const drop = (error: ProxyError): Result => {
+        if (mayEndFlow && error !== full) reject(ctx, error);
         if (error !== full) scope.count('lost');
         ctx.addTag(error.message);
         resolve(error);
         return error === full ? 'sendErr' : 'parseErr';
       };
       if (!isTopic(topic)) return drop(noTopic);
-      return copyBody(ctx, request, (error, value) =>
+      const result = copyBody(ctx, request, (error, value) =>
         error !== null
           ? drop(rejection(scope, error.status, error.detail))
           : queue.add(topic, messageOf(key, value), settling(resolve, scope))
             ? ''
             : drop(full),
       );
+      mayEndFlow = false;
+      return result;
     }
 
     return {

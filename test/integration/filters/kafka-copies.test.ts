@@ -38,10 +38,14 @@ const objects = manifest(
   object('HTTPServer', 'web', {
     port,
     clientMaxBodySize: -1,
-    rules: [...Object.keys(own), 'wiki'].map((host) => ({ host, paths: [route('/', host)] })),
+    rules: [...Object.keys(own), 'wiki', 'strict'].map((host) => ({ host, paths: [route('/', host)] })),
   }),
   object('GlobalFilter', 'audit', { beforePipeline: { filters: attached.wiki } }),
   pipeline('plain', [proxy]),
+  object('Pipeline', 'strict', {
+    flow: [{ filter: 'kafka', jumpIf: { parseErr: 'END' } }, { filter: 'proxy' }],
+    filters: [kafka, proxy],
+  }),
   server('guarded', guardedPort, [route('/', 'plain')], { globalFilter: 'audit' }),
 );
 const operatorFlags = { 'ingress-ports': `${ingressPort},${await reservePort()}` };
@@ -79,6 +83,13 @@ describe.each(['shop', 'before', 'after', 'written'])('the backend of `%s` respo
 
 it.each([{}, chunked])('passes on an upload that is too large for a message, with %j', async (headers) => {
   expect(await ask('before', '/', { body: Buffer.alloc(5_000_000), headers })).toBe('200 got 5000000');
+});
+
+it('names the cause if the flow ends at a request that cannot be copied', async () => {
+  expect(await ask('strict', '/', { port, body: 'tea' })).toBe('200 got 3');
+  expect(await ask('strict', '/', { port, body: 'tea', headers: noTopic })).toBe('400');
+  const headers = { 'Content-Length': '5000000', Expect: '100-continue' };
+  expect(await ask('strict', '/', { port, body: '', headers })).toBe('413');
 });
 
 it('goes on serving when the queue is full', async () => {
