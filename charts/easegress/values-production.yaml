@@ -1,7 +1,7 @@
 # What production needs beyond the defaults. Pass your own values after this file.
 # The cluster needs metrics-server for the autoscaler, and the CRDs of the Prometheus operator for the alerts.
-# The memory is for up to 5,000 routes, 2,500 connections per proxy, and the cache. With Consumers, limits per client,
-# cached verdicts of ForwardAuth and a waiting room, it is for 3,000 routes and 1,500 connections (docs/operations/sizing.md).
+# The memory is for up to 5,000 routes, 3,000 connections per proxy, and the cache. With Consumers, limits per client,
+# cached verdicts of ForwardAuth and a waiting room, it is for 3,000 routes and 2,000 connections (docs/operations/sizing.md).
 operator:
   resources:
     requests: { cpu: 200m, memory: 512Mi }

@@ -51,21 +51,21 @@ it('names the limit that is enough, and suggests fewer threads only where there 
   const [several, one] = [proxyWith(3, 512), proxyWith(1, 256)];
   several.setRoutes(10_000);
   one.setRoutes(10_000);
-  expect(several.warnings).toMatchObject([{ units: 70_000, threads: 3, neededMiB: 935, limitMiB: 512 }]);
-  expect(several.warnings[0]?.remedy).toContain('above 1168 MiB, or lower --threads');
-  expect(one.warnings[0]?.remedy).toContain('above 505 MiB;');
+  expect(several.warnings).toMatchObject([{ units: 70_000, threads: 3, neededMiB: 910, limitMiB: 512 }]);
+  expect(several.warnings[0]?.remedy).toContain('above 1137 MiB, or lower --threads');
+  expect(one.warnings[0]?.remedy).toContain('above 486 MiB;');
 });
 
 it('warns while the routes still fit, and again only when they have grown by a tenth', () => {
   const { warnings, setRoutes } = proxyWith(2, 512);
-  for (const routes of [3000, 4000, 4000, 3000, 4100, 5500]) setRoutes(routes);
-  expect(warnings.map(({ neededMiB }) => neededMiB)).toEqual([411, 476]);
+  for (const routes of [4000, 5000, 5000, 4000, 5100, 6500]) setRoutes(routes);
+  expect(warnings.map(({ neededMiB }) => neededMiB)).toEqual([435, 499]);
 });
 
 it('counts a replaced unit once, and a removed unit no longer', () => {
   const { need, setRoutes } = proxyWith(1, 512);
   for (const routes of [1024, 2048, 1024]) setRoutes(routes);
-  expect(need.bytes / mebibyte).toBe(60 + 8 + 70 + 18 + (1000 * 20) / 1024);
+  expect(need.bytes / mebibyte).toBe(50 + 8 + 70 + 18 + (1000 * 15) / 1024);
 });
 
 it("fits two threads and 1,000 Services into the chart's default request", () => {
@@ -75,8 +75,8 @@ it("fits two threads and 1,000 Services into the chart's default request", () =>
 });
 
 it.each([
-  { tables: 'no tables', routes: 5000, connections: 2500, usesTables: false },
-  { tables: 'all tables', routes: 3000, connections: 1500, usesTables: true },
+  { tables: 'no tables', routes: 5000, connections: 3000, usesTables: false },
+  { tables: 'all tables', routes: 3000, connections: 2000, usesTables: true },
 ])('keeps the values for production below the alerts, with $tables', ({ routes, connections, usesTables }) => {
   const limitMiB = memoryOf('values-production.yaml', 'limits');
   const { need, warnings, setRoutes } = proxyWith(2, limitMiB);

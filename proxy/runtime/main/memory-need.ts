@@ -15,12 +15,12 @@ const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 
 /** In bytes. The figures include the garbage that V8 allows under load. */
-const mainThread = { base: 60 * mebibyte, perRoute: 8 * kibibyte };
+const mainThread = { base: 50 * mebibyte, perRoute: 8 * kibibyte };
 const dataThread = { base: 70 * mebibyte, perRoute: 18 * kibibyte };
 /** A main thread that serves requests itself saves the code and heap of a worker. */
 const servingMainThread = { ...dataThread, base: 30 * mebibyte };
 /** Idle connections to servers and the statistics of endpoints. Both are bounded, so only the first routes add to them. */
-const traffic = { perRoute: 20 * kibibyte, maxRoutes: 1000 };
+const traffic = { perRoute: 15 * kibibyte, maxRoutes: 1000 };
 /** The figures were measured with Ingresses that have one path, their own Service, and two ports. */
 const unitsPerRoute = 7;
 /** The warning is repeated when the estimate has grown by this factor. */
