@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import { failSocket } from '#proxy/protocols/http/socket-events.ts';
 import { type BufferRecycler, LentMemory } from '#proxy/protocols/http/lent-memory.ts';
-import { defaultFrameSize, frameHeaderBytes } from './frames.ts';
+import { frameHeaderBytes } from './frames.ts';
 
 export interface WriterOwner {
   /** Called before a write, to add data that was waiting for its turn. */
@@ -16,12 +16,11 @@ export interface WriterOwner {
 
 const scratchBytes = 64 * 1024;
 /**
- * Payloads up to this size are copied after their frame header, which is faster than another part in a vectored write.
- * Only the full frames of long bodies are larger.
+ * Payloads up to this size are copied after their frame header, which is faster than another part in a vectored write. So
+ * are the sections of a connection, if other connections have written between them. Copies of larger payloads would often
+ * fill the scratch buffer, and a replaced one stays in memory until a full collection.
  */
-const copyBytes = defaultFrameSize - 1;
-/** Sections up to this size are copied together if other connections have written between them. */
-const joinBytes = 16 * 1024;
+const copyBytes = 4 * 1024;
 
 let scratch: Buffer = Buffer.allocUnsafeSlow(scratchBytes);
 let used = 0;
@@ -195,7 +194,7 @@ export class FrameWriter {
     const { socket } = this;
     const taken = this.lent?.taken;
     if (parts.length === 1) return socket.write(parts[0] as Buffer, taken);
-    if (size <= joinBytes) return socket.write(Buffer.concat(parts, size), taken);
+    if (size <= copyBytes) return socket.write(Buffer.concat(parts, size), taken);
     socket.cork();
     let more = true;
     const last = parts.length - 1;
