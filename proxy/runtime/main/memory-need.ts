@@ -48,7 +48,10 @@ export class MemoryNeed {
     this.log = log;
   }
 
-  /** The estimate for the latest change, without client connections, the statistics of busy routes and the cache's store. */
+  /**
+   * The bytes of memory that the proxy is estimated to need for its latest configuration. The estimate leaves out client
+   * connections, the statistics of busy routes and cached responses.
+   */
   get bytes(): number {
     const { units, threads, optional } = this;
     return routeBytes(units, threads) + (optional === null ? 0 : optionalBytes(optional, threads));

@@ -92,7 +92,10 @@ async function askSentinel(
   throw new Error(`the sentinels monitor no primary named ${JSON.stringify(sentinel.name)}; correct \`sentinel.name\``);
 }
 
-/** A replica that is being promoted counts, although the sentinel may have lost its connection to it for a moment. */
+/**
+ * Counts the replicas that a sentinel has not marked as down. That includes disconnected ones, because a sentinel briefly
+ * loses its connection to the replica that it promotes.
+ */
 async function countReplicas(sentinel: Redis, name: string): Promise<number> {
   // The command returns a list of names and values for each replica.
   const replicas = (await sentinel.call('SENTINEL', 'replicas', name)) as string[][];

@@ -41,7 +41,7 @@ export class Replicas {
     this.#now = now;
   }
 
-  /** The number of replicas that were connected at the last reading. */
+  /** The number of replicas that the primary last reported as connected. */
   get online(): number {
     return this.#online;
   }

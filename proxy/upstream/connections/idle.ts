@@ -59,7 +59,7 @@ export class IdleConnections {
     }
   }
 
-  /** For a shortage of descriptors or memory, and for a pause. Closes up to `count` connections that have been idle for a second. */
+  /** Closes up to `count` connections that have been idle for a second, during a shortage or a pause in the traffic. */
   closeOldest(count: number): void {
     for (let closed = 0; closed < count; closed++) {
       const { first } = this;

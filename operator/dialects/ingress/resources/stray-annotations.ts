@@ -6,7 +6,10 @@ import { nginxPrefix } from '../nginx/annotations/catalogue.ts';
 import { resemblesFilters } from './filters-annotation.ts';
 import { isOff, restrictionOfNginx, splitAnnotation } from './misspelt-annotations.ts';
 
-/** Limits admit everybody, and the defaults for client certificates are no weaker than these values. */
+/**
+ * Annotations whose loss lets no stranger in. A rate limit admits every client, an optional client certificate refuses
+ * nobody, and the default depth of a certificate chain is no higher than these values.
+ */
 const keepsNobodyOut = /^(?:limit-|auth-tls-verify-depth: [1-9]|auth-tls-verify-client: optional)/;
 
 /** Returns what to do if it restricts access, and otherwise null. */

@@ -57,7 +57,7 @@ export const reportedState = z.object({
   subject: text,
   state: text,
   degraded: z.boolean(),
-  /** If it only holds for some of the proxies, it begins with their number. */
+  /** If the proxies give different reasons, this begins with the number of those for which it holds. */
   reason: text,
   /** Proxies of 0.11.0 send none. */
   figures: stateFigures.optional(),

@@ -24,7 +24,7 @@ const cleaners =
   /^(?:urlJoin|len|int|int64|atoi|float64|add1?|sub|mul|div|mod|m(?:ax|in)|eq|ne|not|empty|b32enc|\w+sum|date\w*)$/;
 /** These functions copy their constant arguments into the result. */
 const printers = /^(?:printf?|join|replace|(?:mustR|r)egexReplaceAll\w*|default|ternary)$/;
-/** The result of these functions is still the same piece of a URL. A command without a function has the name ``. */
+/** Template functions that keep the `?`, `&` and `=` of their argument. The empty name stands for a plain value. */
 const keepsUrlText = /^(?:|printf?|s?quote|toJson|toString|trim\w*|lower|upper)$/;
 const regexFunctions = /^(?:mustR|r)egex/;
 
@@ -58,7 +58,7 @@ type Origin = {
 
 interface JoinedValue {
   readonly input: Command | Operand;
-  /** The joined text up to the value, with `\0` for each earlier value. */
+  /** What `print` or `printf` has written before this value. `\0` stands for each earlier value. */
   readonly before: string;
   readonly hasOwnPlus: boolean;
 }
@@ -118,7 +118,7 @@ function pathEscape(text: string): string {
   return text.replace(endsPath, encodeURIComponent);
 }
 
-/** `before` is the URL up to the value. */
+/** Returns the function that escapes a value in a query. `before` is the text of the URL that precedes the value. */
 function queryEscape(before: string, hasOwnPlus: boolean): Escape {
   const special = hasOwnPlus ? endsParameter : changesParameter;
   const isInValue = inParameterValue.test(before);
@@ -235,7 +235,10 @@ class ValueTracker {
   }
 }
 
-/** The values in the result of a command that has joined them with parts of a query. `given` starts with the function. */
+/**
+ * Finds the values that a template command puts into a query, such as `.q` in `printf "q=%s&n=1" .q`. Returns undefined
+ * if the command builds no query. `given` has the function `name`, and then its arguments.
+ */
 function joinedValues(name: string, given: readonly Argument[]): readonly JoinedValue[] | undefined {
   if (!keepsUrlText.test(name)) return undefined;
   if (!/^printf?$/.test(name)) return given.find(({ origin }) => origin?.joined !== undefined)?.origin?.joined;
