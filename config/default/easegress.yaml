@@ -18,8 +18,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -41,8 +41,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -64,8 +64,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 automountServiceAccountToken: false
 ---
 # Source: easegress/templates/service-accounts.yaml
@@ -80,8 +80,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 automountServiceAccountToken: false
 ---
 # Source: easegress/templates/aggregated-roles.yaml
@@ -96,8 +96,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [easegress.megaease.com]
@@ -114,8 +114,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -135,8 +135,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 rules:
 # Without this rule, nothing is served, because httpservers cannot be read.
 - apiGroups: [easegress.megaease.com]
@@ -223,8 +223,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "easegress:easegress:operator" }
 subjects: [{"kind":"ServiceAccount","name":"easegress-operator","namespace":"easegress"}]
 ---
@@ -240,8 +240,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 rules:
 # Without this rule, no replica can become the leader.
 - apiGroups: [coordination.k8s.io]
@@ -296,8 +296,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: easegress-operator }
 subjects: [{"kind":"ServiceAccount","name":"easegress-operator","namespace":"easegress"}]
 ---
@@ -314,8 +314,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: false
@@ -338,8 +338,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   selector:
     app.kubernetes.io/name: easegress
@@ -361,8 +361,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   type: LoadBalancer
   selector:
@@ -394,8 +394,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   replicas: 2
   revisionHistoryLimit: 10
@@ -486,7 +486,7 @@ spec:
             - --admin=:9091
             - --log-level=info
             - --log-format=json
-          image: easegress:0.11.0
+          image: easegress:0.12.0
           imagePullPolicy: IfNotPresent
           env:
             # Includes the API server's defaults, so that server-side apply finds no differences.
@@ -545,8 +545,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   replicas: 2
   revisionHistoryLimit: 10
@@ -639,7 +639,7 @@ spec:
             - --restrict-upstreams=true
             - --log-level=info
             - --log-format=json
-          image: easegress:0.11.0
+          image: easegress:0.12.0
           imagePullPolicy: IfNotPresent
           env:
             # Includes the API server's defaults, so that server-side apply finds no differences.
@@ -716,8 +716,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
 spec:
   controller: megaease.com/ingress-controller
 ---
@@ -733,8 +733,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.11.0
-    helm.sh/chart: easegress-0.11.0
+    app.kubernetes.io/version: 0.12.0
+    helm.sh/chart: easegress-0.12.0
   annotations:
     admissions.enforcer/disabled: "true"
 webhooks:

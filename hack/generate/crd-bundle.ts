@@ -10,7 +10,7 @@ export interface CrdBundle {
   readonly digest?: string;
 }
 
-export const crdBundle: CrdBundle = { version: '0.17.0' };
+export const crdBundle: CrdBundle = { version: '0.17.0', digest: '868495146c10a5b9' };
 
 /** Throws if the CRDs, given as YAML, have changed since their version was released. Wording does not count. */
 export function checkBundle(crds: readonly string[], bundle: CrdBundle = crdBundle): void {

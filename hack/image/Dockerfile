@@ -1,6 +1,6 @@
 # The image of operator and proxy: `easegress operator …` and `easegress proxy …`. From the root of the project:
 #
-#   docker buildx build --platform linux/amd64,linux/arm64 -f hack/image/Dockerfile -t easegress:0.11.0 .
+#   docker buildx build --platform linux/amd64,linux/arm64 -f hack/image/Dockerfile -t easegress:0.12.0 .
 #
 # What it holds is said by hack/image/root.sh. hack/image/image.sh makes the same image where there is no Docker.
 # `--target with-opa` adds Open Policy Agent, with which the operator compiles Rego policies.
