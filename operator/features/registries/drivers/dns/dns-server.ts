@@ -1,8 +1,8 @@
 // The queries of one poll to one DNS server.
 //
 // SRV records are asked for over TCP, because Consul puts three random records into a datagram and does not mark it as
-// truncated. UDP is only used while TCP has never worked with the server, so that a passing failure of TCP cannot
-// replace a whole list with a part of it.
+// truncated. UDP is only used while the server has never listed the service over TCP, so that a passing failure of TCP
+// cannot replace a whole list with a part of it.
 
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -28,12 +28,12 @@ export class DnsServer {
   private readonly transport: Transport;
   private readonly host: string;
   private readonly address: string;
-  private readonly tcpServers: Set<string>;
+  private readonly tcpServers: Map<string, Set<string>>;
   /** Behind a firewall that drops TCP, only the first services of a poll wait for the timeout. */
   private hasTcpFailed = false;
 
-  /** `tcpServers` has the address and port of each server that has ever responded over TCP. */
-  constructor(transport: Transport, host: string, tcpServers: Set<string>) {
+  /** `tcpServers` has, by service, the address and port of each server that has ever listed it over TCP. */
+  constructor(transport: Transport, host: string, tcpServers: Map<string, Set<string>>) {
     this.transport = transport;
     this.host = host;
     this.address = joinHostPort(host, transport.endpoint.port);
@@ -46,36 +46,41 @@ export class DnsServer {
     if (name.length > 253 || name.split('.').some(({ length }) => length === 0 || length > 63)) {
       throw this.queryFailure(service, 'EBADNAME');
     }
-    const response = await this.askOverTcp(name);
-    if (response === null) {
+    const tcpServers = this.tcpServers.getOrInsertComputed(service, () => new Set());
+    const hasTcpWorked = tcpServers.has(this.address);
+    const response = await this.askOverTcp(name, hasTcpWorked);
+    if (response?.code === 0 || response?.code === nameError) {
+      tcpServers.add(this.address);
+      return response;
+    }
+    // A forwarder passes the query on over TCP, and responds with an error if the next server only takes UDP.
+    if (response === null || !hasTcpWorked) {
       const records = await this.askOverUdp(name, (resolver) => resolver.resolveSrv(name));
       this.remarks.add('The DNS server only responds over UDP, so pools may lack servers; allow TCP to its port.');
       return { records, addresses: new Map() };
     }
-    if (response.code === 0 || response.code === nameError) return response;
     throw this.queryFailure(name, errorNames[response.code] ?? `code ${response.code}`);
   }
 
   /** The addresses of one IP family, preferably IPv4, so that no target counts twice. */
   async addressesOf(target: string, listing: Listing): Promise<readonly string[]> {
-    const added = isIP(target) === 0 ? (listing.addresses.get(target) ?? []) : [target];
-    const ipv4 = added.filter((address) => isIP(address) === 4);
-    if (added.length > 0) return ipv4.length > 0 ? ipv4 : added;
+    if (isIP(target) !== 0) return [target];
+    // Consul repeats an address for each instance on it. A resolver only adds what it has cached, which may be IPv6 alone.
+    const added = new Set(listing.addresses.get(target)?.filter((address) => isIP(address) === 4));
+    if (added.size > 0) return [...added];
     const found = await this.askOverUdp(target, (resolver) => resolver.resolve4(target));
     return found.length > 0 ? found : this.askOverUdp(target, (resolver) => resolver.resolve6(target));
   }
 
   /** Null if UDP may be used instead. */
-  private async askOverTcp(name: string): Promise<SrvResponse | null> {
+  private async askOverTcp(name: string, hasTcpWorked: boolean): Promise<SrvResponse | null> {
     const { authority, endpoint, signal, timeoutMs } = this.transport;
-    const hasTcpWorked = (): boolean => this.tcpServers.has(this.address);
-    if (this.hasTcpFailed && !hasTcpWorked()) return null;
-    const timeout = timeoutSignal(hasTcpWorked() ? timeoutMs : Math.ceil(timeoutMs / 3));
+    if (this.hasTcpFailed && !hasTcpWorked) return null;
+    const timeout = timeoutSignal(hasTcpWorked ? timeoutMs : Math.ceil(timeoutMs / 3));
     try {
       const server = { host: this.host, port: endpoint.port };
       const message = await exchangeOverTcp(server, srvQuery(name), AbortSignal.any([signal, timeout]));
       const response = readSrvResponse(message);
-      this.tcpServers.add(this.address);
       if (message.length > fullMessageBytes) {
         this.remarks.add(`The records of "${name}" fill a DNS message, so some may be missing; use another \`type\`.`);
       }
@@ -83,7 +88,7 @@ export class DnsServer {
     } catch (error) {
       signal.throwIfAborted();
       this.hasTcpFailed = true;
-      if (!hasTcpWorked()) return null;
+      if (!hasTcpWorked) return null;
       const reason = timeout.aborted ? 'ETIMEOUT' : codeOf(error) || messageOf(error);
       throw new RegistryError('Unreachable', `the DNS server ${authority} does not answer over TCP (${reason})`);
     }

@@ -11,7 +11,7 @@ import { DnsServer } from './dns-server.ts';
 
 /** What earlier polls have found out. It outlives sessions, because each failure of the server ends one. */
 interface History {
-  readonly tcpServers: Set<string>;
+  readonly tcpServers: Map<string, Set<string>>;
   /** The addresses of each service's targets at its last poll. */
   readonly addresses: Map<string, ReadonlyMap<string, readonly string[]>>;
 }
@@ -34,8 +34,9 @@ async function readAll(transport: Transport, watch: Watch): Promise<void> {
   const server = await serverOf(transport);
   const failures = new Map<string, unknown>();
   let hasAnswered = false;
-  const { addresses } = historyOf(transport);
-  for (const service of addresses.keys()) if (!watch.services.has(service)) addresses.delete(service);
+  const { addresses, tcpServers } = historyOf(transport);
+  for (const byService of [addresses, tcpServers])
+    for (const service of byService.keys()) if (!watch.services.has(service)) byService.delete(service);
   await inBatches(watch.services, async (service) => {
     try {
       watch.report(service, await readService(transport, server, service));
@@ -54,7 +55,7 @@ async function readAll(transport: Transport, watch: Watch): Promise<void> {
 }
 
 function historyOf({ spec }: Transport): History {
-  const history = histories.get(spec) ?? { tcpServers: new Set(), addresses: new Map() };
+  const history = histories.get(spec) ?? { tcpServers: new Map(), addresses: new Map() };
   histories.set(spec, history);
   return history;
 }
