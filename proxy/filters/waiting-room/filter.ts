@@ -157,9 +157,11 @@ class WaitingRoom implements FilterInstance<Result> {
       return customers.has(customer) || isSigned(value, status.secret);
     });
     if (cookie !== undefined) return this.judge(ctx, request, customer, cookie);
-    // A browser may withhold its cookie from another site's form, and a new cookie would replace it.
-    const isCrossSite = request.method === 'POST' && request.headers.get('sec-fetch-site') === 'cross-site';
-    const mayHaveCookie = isCrossSite || viewOf(ctx, request) === 'form';
+    // A browser may withhold its cookie from another site's form, and a new cookie would replace it. Over plain HTTP
+    // it sends no Sec-Fetch-Site, so any form may be such a one.
+    const site = request.headers.get('sec-fetch-site');
+    const mayHaveCookie =
+      site === undefined ? viewOf(ctx, request) === 'form' : site === 'cross-site' && request.method === 'POST';
     const cookies = mayHaveCookie ? noCookies : this.cookies.issue(ctx, status.secret);
     return this.turnAway(ctx, request, { state: 'joining', position: 0, retryAfter: 1 }, cookies);
   }

@@ -51,7 +51,9 @@ const style =
 export function viewOf(ctx: RequestContext, request: PipelineRequest): View {
   if (isFrame(ctx)) return 'frame';
   if (!asksForHtml(request)) return 'json';
-  return request.method === 'GET' ? 'page' : request.method === 'POST' ? 'form' : 'json';
+  if (request.method === 'GET') return 'page';
+  // Browsers send Origin with every POST. Programs do not, although some ask for HTML by default, as Java 17 does.
+  return request.method === 'POST' && request.headers.has('origin') ? 'form' : 'json';
 }
 
 export function isFrame({ sentTarget, request }: RequestContext): boolean {

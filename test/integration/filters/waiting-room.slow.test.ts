@@ -173,6 +173,20 @@ describe.skipIf(missing !== '')(`WaitingRoom${missing}`, () => {
     expect((await ask(sale.port, post('/a/pay', 'paid=1', html, stale, ordinary ?? ''))).status).toBe(201);
   });
 
+  it('lets a program or a script join with a POST that asks for HTML', async () => {
+    await using sale = await startSale({ admitPerMinute: 6000 });
+    const pay = (...headers: string[]) =>
+      ask(sale.port, post('/a/pay', 'paid=1', 'Accept: text/html, */*', ...headers));
+    await expect.poll(async () => (await pay()).body).toContain('"state":"joining"');
+    for (const client of [[], ['Origin: https://shop.test', 'Sec-Fetch-Site: same-origin']]) {
+      const [line = ''] = (await pay(...client)).headers.get('set-cookie') ?? [];
+      await expect.poll(async () => (await pay(...client, `Cookie: ${line.split(';')[0]}`)).status).toBe(201);
+    }
+    expect((await pay('Origin: https://bank.test', 'Sec-Fetch-Site: cross-site')).headers.has('set-cookie')).toBe(
+      false,
+    );
+  });
+
   it('passes the public paths of an earlier login, but not those of a later one', async () => {
     await using login = await LoginServer.start();
     const [port, guardedPort] = [await reservePort(), await reservePort()];
