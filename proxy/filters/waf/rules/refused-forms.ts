@@ -6,22 +6,32 @@ import type { Statement } from './seclang.ts';
 import { canonicalName } from './vocabulary.ts';
 
 export function withoutRefusedForms(statements: readonly Statement[]): Statement[] {
-  const defaults = statements.filter(({ text }) => /^SecDefaultAction/i.test(text));
+  const defaults = statements.filter(isDefault);
+  const byPhase = [1, 2].map((phase) => merged(defaults.filter(({ text }) => phaseOf(text) === phase)));
   return statements.flatMap((statement) => {
-    const inherited = defaults.filter(({ text }) => phaseOf(text) === phaseOf(statement.text));
-    const transformations = inherited.flatMap(({ text }) => actionsOf(text)).filter((one) => /^t:/i.test(one));
-    // The snippets of a controller and of an Ingress may both have default actions. Coraza takes one list for each phase.
-    if (inherited.indexOf(statement) > 0) return [];
-    const refusing = inherited.findLast(({ text }) =>
-      actionsOf(text).some((one) => /^(?:deny|drop|redirect)/i.test(one)),
-    );
-    const { line, text } = statement === inherited[0] ? (refusing ?? statement) : statement;
+    const { first, refusing, transformations = [] } = byPhase[phaseOf(statement.text) - 1] ?? {};
+    if (statement !== first && isDefault(statement)) return [];
+    const { line, text } = statement === first ? (refusing ?? statement) : statement;
     const lines = text
       .split('\n')
       .map((one, index) => withTransformations(withAllowedActions(withPlainNames(one), index), transformations))
       .map((one) => withRelativeXPaths(withOneTarget(one)));
     return { line, text: lines.join('\n') };
   });
+}
+
+function isDefault({ text }: Statement): boolean {
+  return /^SecDefaultAction/i.test(text);
+}
+
+/** The snippets of a controller and of an Ingress may both have default actions. Coraza takes one list for each phase. */
+function merged(defaults: readonly Statement[]) {
+  const actions = defaults.flatMap(({ text }) => actionsOf(text));
+  return {
+    first: defaults[0],
+    refusing: defaults.findLast(({ text }) => actionsOf(text).some((one) => /^(?:deny|drop|redirect)/i.test(one))),
+    transformations: actions.filter((one) => /^t:/i.test(one)).map((one) => one.replaceAll(/[\s']/g, '')),
+  };
 }
 
 /** The phase of a rule or of default actions, which is 1 or 2. */

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
 import { ruleFindings } from '../schema.ts';
 import { exclusionRule, generalise } from './exclusions.ts';
+import { withoutRefusedForms } from './refused-forms.ts';
 import { readCustomRules } from './seclang.ts';
 
 it.each([
@@ -33,6 +34,7 @@ it.each([
   ['SecRule ARGS a "id:1,phase:3,deny"', 'never runs'],
   ['SecRule ARGS a "id:1,phase:response,block"\nSecDefaultAction "phase:4,deny"', 'never runs'],
   ['SecRule ARGS a "id:1,phase:4,pass,setvar:tx.outbound_anomaly_score_pl1=+5"', 'never runs'],
+  [`SecDefaultAction "phase:2,${'t:trim,'.repeat(33)}pass"`, 'over 32 transformations'],
   ['SecRuleEngine Yes', 'DetectionOnly'],
   ['Include /etc/own.conf', 'own.conf'],
 ])('refuses %s with its line', (rule = '', word = '') => {
@@ -46,6 +48,15 @@ it("drops a whole chain if one of its rules is invalid, and accepts ModSecurity'
   const source = `SecRule ARGS a "id:1,deny,chain"\nSecRule IP:n b\nsecrule\t"ARGS:/a|b/|XML:/*"  c \\\n "id:2,msg:'a, exec'"`;
   expect(readCustomRules(source).statements).toEqual([
     { line: 3, text: `secrule ARGS:/a|b/|XML:/* "c" "id:2,msg:'a, exec'"` },
+  ]);
+});
+
+// Comparing each statement with each default action would take minutes, and exceed the timeout.
+it('reads the longest list of default actions in linear time', () => {
+  const source = `${'SecDefaultAction log\n'.repeat(12_000)}SecDefaultAction "deny,t: trim"\nSecRule ARGS a "phase:1"`;
+  expect(withoutRefusedForms(readCustomRules(source).statements).map(({ text }) => text)).toEqual([
+    'SecDefaultAction "phase:1,deny"',
+    'SecRule ARGS "a" "t:trim,phase:1"',
   ]);
 });
 

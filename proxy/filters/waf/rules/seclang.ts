@@ -28,6 +28,9 @@ export interface CustomRules {
 export const maxRulesLength = 262_144;
 /** Coraza silently stops reading at a line of 64 KiB. */
 const maxLineBytes = 60_000;
+/** Each rule gets its own copy of them (refused-forms.ts). */
+const maxDefaultTransformations = 32;
+const refusingActions = /^(?:deny|drop|redirect)$/;
 
 /** The directives that the filter applies itself. */
 const settingValues = new Map([
@@ -48,9 +51,17 @@ export function readCustomRules(source: string): CustomRules {
   if (source.length > maxRulesLength)
     return { ...rules, faults: [`line 1: the rules have over ${maxRulesLength} characters; shorten them`] };
   const chains = chainsOf(source);
-  const defaults = chains.flat().filter(({ name }) => /^SecDefaultAction$/i.test(name));
+  const defaults = chains.flat().filter(isDefault);
+  const excess = defaults
+    .flatMap(({ line, actions }) => actions.flatMap(([name]) => (name === 't' ? line : [])))
+    .at(maxDefaultTransformations);
+  if (excess !== undefined) {
+    const fault = `the default actions have over ${maxDefaultTransformations} transformations; move them to the rules`;
+    return { ...rules, faults: [`line ${excess}: ${fault}`] };
+  }
+  const refusingPhases = new Set(defaults.filter((one) => hasAction(one, refusingActions)).map(phaseOf));
   for (const chain of chains) {
-    if (isIdle(chain, defaults)) continue;
+    if (isIdle(chain, refusingPhases)) continue;
     const earlierFaults = rules.faults.length;
     for (const directive of chain) {
       const fault = applySetting(rules, directive) ?? directiveFault(directive);
@@ -78,19 +89,20 @@ function chainsOf(source: string): Directive[][] {
 }
 
 /** Only requests are inspected. What belongs to the later phases is left out, unless it could refuse a response. */
-function isIdle(chain: readonly Directive[], defaults: readonly Directive[]): boolean {
+function isIdle(chain: readonly Directive[], refusingPhases: ReadonlySet<string>): boolean {
   const [first] = chain;
   const phase = phaseOf(first);
   if (first === undefined || !/^[345]$/.test(phase) || /^SecRuleUpdate/i.test(first.name)) return false;
   if (hasAction(chain.at(-1), /^chain$/)) return false;
-  if (phase === '5' || defaults.includes(first)) return true;
-  const refusing = /^(?:deny|drop|redirect)$/;
+  if (phase === '5' || isDefault(first)) return true;
   // The core rules refuse a response whose anomaly score is too high.
-  if (hasAction(first, refusing) || chain.some(({ text }) => /setvar:\W*tx\.\w*anomaly_score/i.test(text)))
+  if (hasAction(first, refusingActions) || chain.some(({ text }) => /setvar:\W*tx\.\w*anomaly_score/i.test(text)))
     return false;
-  return (
-    hasAction(first, /^(?:pass|allow)$/) || !defaults.some((one) => phaseOf(one) === phase && hasAction(one, refusing))
-  );
+  return hasAction(first, /^(?:pass|allow)$/) || !refusingPhases.has(phase);
+}
+
+function isDefault({ name }: Directive): boolean {
+  return /^SecDefaultAction$/i.test(name);
 }
 
 function phaseOf(directive: Directive | undefined): string {
