@@ -57,7 +57,7 @@ export const reportedState = z.object({
   subject: text,
   state: text,
   degraded: z.boolean(),
-  /** If the proxies give different reasons, this begins with the number of those for which it holds. */
+  /** If the proxies give different reasons, the text begins with the number of proxies that give this reason. */
   reason: text,
   /** Proxies of 0.11.0 send none. */
   figures: stateFigures.optional(),

@@ -24,7 +24,7 @@ function isDefault({ text }: Statement): boolean {
   return /^SecDefaultAction/i.test(text);
 }
 
-/** The snippets of a controller and of an Ingress may both have default actions. Coraza takes one list for each phase. */
+/** Merges the `SecDefaultAction` lines of one phase. Several snippets may each have one, but Coraza accepts only one. */
 function merged(defaults: readonly Statement[]) {
   const actions = defaults.flatMap(({ text }) => actionsOf(text));
   return {

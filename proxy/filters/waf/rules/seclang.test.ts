@@ -51,6 +51,10 @@ it("drops a whole chain if one of its rules is invalid, and accepts ModSecurity'
   ]);
 });
 
+it('accepts default actions with 32 transformations', () => {
+  expect(readCustomRules(`SecDefaultAction "phase:2,${'t:trim,'.repeat(32)}pass"`).faults).toEqual([]);
+});
+
 // Comparing each statement with each default action would take minutes, and exceed the timeout.
 it('reads the longest list of default actions in linear time', () => {
   const source = `${'SecDefaultAction log\n'.repeat(12_000)}SecDefaultAction "deny,t: trim"\nSecRule ARGS a "phase:1"`;

@@ -28,7 +28,7 @@ export interface CustomRules {
 export const maxRulesLength = 262_144;
 /** Coraza silently stops reading at a line of 64 KiB. */
 const maxLineBytes = 60_000;
-/** Each rule gets its own copy of them (refused-forms.ts). */
+/** The transformations of `SecDefaultAction` are copied into every rule, so a long list multiplies the rules' size. */
 const maxDefaultTransformations = 32;
 const refusingActions = /^(?:deny|drop|redirect)$/;
 

@@ -24,7 +24,7 @@ const cleaners =
   /^(?:urlJoin|len|int|int64|atoi|float64|add1?|sub|mul|div|mod|m(?:ax|in)|eq|ne|not|empty|b32enc|\w+sum|date\w*)$/;
 /** These functions copy their constant arguments into the result. */
 const printers = /^(?:printf?|join|replace|(?:mustR|r)egexReplaceAll\w*|default|ternary)$/;
-/** Template functions that keep the `?`, `&` and `=` of their argument. The empty name stands for a plain value. */
+/** Template functions that keep the `?`, `&` and `=` of their argument. An empty name means no function. */
 const keepsUrlText = /^(?:|printf?|s?quote|toJson|toString|trim\w*|lower|upper)$/;
 const regexFunctions = /^(?:mustR|r)egex/;
 
