@@ -1,20 +1,22 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { clientsWithMemory } from '#proxy/protocols/exchange/client-memory.ts';
-import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { get } from '#test/support/clients/answers.ts';
 import { type Fields, get as getFields, Http2Peer, post as postFields } from '#test/support/clients/http2-peer.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
-import { startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { type RawOrigin, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { until } from '#test/support/until.ts';
 
 // One address tries to fill a thread's memory, far beyond its budget, with data that the origin never reads. That
 // address is refused from three quarters of the budget on. A client at another address keeps sending requests and is
 // never refused, whatever the attacker tries.
 
 let world: World;
+let origin: RawOrigin;
 let port = 0;
 const rest = new AsyncDisposableStack();
 const mebibyte = 1024 * 1024;
@@ -23,7 +25,7 @@ const hostile = '127.0.0.2';
 beforeAll(async () => {
   port = await reservePort();
   // Accepts requests and never responds.
-  const origin = rest.use(await startRawOrigin((connection) => connection.onRequest(() => undefined)));
+  origin = rest.use(await startRawOrigin((connection) => connection.onRequest(() => undefined)));
   const web = manifest(
     server('web', port, [route('/good', 'good'), route('/', 'up')]),
     mock('good', 'good'),
@@ -105,14 +107,16 @@ describe('a hostile address', () => {
   it('is disconnected when several such addresses exceed the budget together, while light users are not', async () => {
     const addresses = [2, 3, 4, 5, 6, 7].map((last) => `127.0.0.${last}`);
     const partial = `GET /silent HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(50_000)}\r\n\r\n`;
-    const clients = addresses.flatMap((address) =>
-      Array.from({ length: 30 }, () => new RawClient(port, address).send(partial)),
-    );
-    await using fair = new RawClient(port).send(get('/silent', 'a.test'));
-    while ((await shed('greedy')) === 0) await new Promise((resolve) => setTimeout(resolve, 20));
-    while (memoryBudget.connections > memoryBudget.limit) await new Promise((resolve) => setTimeout(resolve, 20));
+    // Beyond the budget, every new request is refused. So the light user's request must be in flight before that.
+    await using fair = new RawClient(port).send(get('/silent/fair', 'a.test'));
+    await until('the origin has the request', () => origin.requests.some((text) => text.includes('/silent/fair')));
+    await using clients = new AsyncDisposableStack();
+    for (const address of addresses) {
+      for (let count = 0; count < 30; count++) clients.use(new RawClient(port, address).send(partial));
+    }
+    await until('a client is disconnected', async () => (await shed('greedy')) > 0);
+    await until('the rest fit the budget', () => !overBudget());
     expect((await world.ask(port, get('/good', 'a.test'))).status).toBe(200);
     expect(fair.received).toBe('');
-    await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()));
   });
 });
