@@ -10,31 +10,34 @@ const withDigits = /^(?:[A-Za-z][a-z]{1,7}\d\d?|\d[a-z]{2}|[a-z]\d\d?[a-z]|v\d\d
 const unpronounceable = /[^aeiouyAEIOUY]{7}|[jqxz].*[jqxz].*[jqxz]|[a-z]{16}/;
 const capitalWithoutVowel = /(?![AEIOU])[A-Z][^aeiouyA-Z]*(?:[A-Z]|$)/;
 
-/** Most identifiers are recognised by this scan alone, which allocates nothing. */
+/**
+ * Runs for every request with an identifier in its path, because only words are remembered. Most identifiers are
+ * recognised by the scan alone, which allocates nothing.
+ */
 export function isWord(text: string, from: number, to: number): boolean {
-  if (to - from > maxWordLength) return false;
+  const length = to - from;
+  if (length > maxWordLength) return false;
   let digits = 0;
+  let capitals = 0;
+  let hasParts = false;
   for (let at = from; at < to; at++) {
     const code = text.charCodeAt(at);
-    const letter = code | 0x20;
-    if ((letter >= 0x61 && letter <= 0x7a) || code === 0x2d || code === 0x2e || code === 0x5f) continue;
-    if (code < 0x30 || code > 0x39 || ++digits > 4 || (digits === 2 && at === from + 1)) return false;
+    if (code >= 0x61 && code <= 0x7a) continue;
+    if (code >= 0x41 && code <= 0x5a) capitals++;
+    else if (code === 0x2d || code === 0x2e || code === 0x5f) hasParts = true;
+    else if (code < 0x30 || code > 0x39 || ++digits > 4 || (digits === 2 && at === from + 1)) return false;
   }
-  if (digits > 0 && digits === to - from) return false;
-  return isReadable(text.slice(from, to), digits);
-}
-
-function isReadable(segment: string, digits: number): boolean {
-  if (version.test(segment)) return true;
+  if (digits > 0 && digits === length) return false;
+  const segment = text.slice(from, to);
+  if (digits > 0 && version.test(segment)) return true;
   // Half of a random text's letters are capitals.
-  const capitals = segment.replaceAll(/[^A-Z]/g, '').length;
-  if (digits > 2 || (segment.length > 4 && capitals > 1 && capitals * 3 > segment.length)) return false;
-  return segment.split(/[-._]/).every(isReadablePart);
+  if (digits > 2 || (length > 4 && capitals > 1 && capitals * 3 > length)) return false;
+  return hasParts ? segment.split(/[-._]/).every(isReadablePart) : isReadablePart(segment);
 }
 
 function isReadablePart(part: string): boolean {
+  if (/\d/.test(part)) return withDigits.test(part) && !unpronounceable.test(part);
   if (unpronounceable.test(part)) return false;
-  if (/\d/.test(part)) return withDigits.test(part);
   // Fewer than a quarter of a random text's letters are vowels.
   return (
     part.length < 12 ||
