@@ -3,6 +3,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 import { startPinned } from '../processes.ts';
 import type { Peer, Task } from '../peers/peer.ts';
 import { logIn } from './login.ts';
@@ -36,7 +37,17 @@ export async function startContestant(peer: Peer, options: StartOptions): Promis
   const command = peer.prepare({ task, dir, port, upstreamPort, logFile, adminPort });
   await using stack = new AsyncDisposableStack();
   const { pid } = stack.use(await startPinned(command, cores, port, path.join(dir, 'stderr')));
+  // Kubernetes sends no request before a Pod is ready. An earlier one would end our gateway's warm-up, and a gateway
+  // without its warm-up needs up to a tenth less CPU for one repeated request.
+  if (peer.metrics === true) await until('it is ready', () => isReady(adminPort), 120);
   const cookie = task.login && (await logIn(task.login, port));
   const running = stack.move();
   return { peer, pid, port, adminPort, logFile, cookie, [Symbol.asyncDispose]: () => running.disposeAsync() };
+}
+
+function isReady(adminPort: number): Promise<boolean> {
+  return fetch(`http://127.0.0.1:${adminPort}/readyz`).then(
+    ({ ok }) => ok,
+    () => false,
+  );
 }

@@ -1,7 +1,6 @@
 // The row `first-seconds`: the latency of a gateway that has just started, which clients feel in every rollout.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '#test/support/until.ts';
 import { atMost, type Figure, median, type Settings, shown } from '../figures.ts';
 import { easegress } from '../peers/easegress.ts';
 import { type Peer, plainTask } from '../peers/peer.ts';
@@ -11,25 +10,28 @@ import { startOrigin } from './origin.ts';
 import { browserRow, headlinePeers, steadyRow } from './rows.ts';
 
 const seconds = 3;
+/** On a shared machine, the p99 of our starts differs by a factor of ten, so the median of a few starts is too noisy to guard. */
+const ownStartsPerRound = 3;
 
 export async function measureFirstSeconds({ dir, rounds, short }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
   const peers = short ? [easegress] : [easegress, ...headlinePeers];
   const p99s = new Map(peers.map((peer) => [peer, { cold: [] as number[], warm: [] as number[] }]));
-  for (let round = 1; round <= rounds; round++) {
+  const passes = rounds * ownStartsPerRound;
+  for (let pass = 1; pass <= passes; pass++) {
     for (const [peer, { cold, warm }] of p99s) {
+      if (peer !== easegress && pass % ownStartsPerRound !== 0) continue;
       await using gateway = await startContestant(peer, {
         task: plainTask,
         dir,
         upstreamPort: origin.port,
         cores: '1',
       });
-      const { port, adminPort } = gateway;
-      if (peer.metrics === true) await until('it is ready', () => isReady(adminPort));
+      const { port } = gateway;
       // Kubernetes needs about this long to send traffic to a ready Pod.
       await sleep(1000);
       cold.push(await steadyP99(port, dir));
-      if (peer.isCompiled === true || round < rounds) continue;
+      if (peer.isCompiled === true || pass < passes) continue;
       await load({ row: browserRow, port, dir }, 5);
       while (warm.length < rounds) warm.push(await steadyP99(port, dir));
     }
@@ -44,13 +46,6 @@ export async function measureFirstSeconds({ dir, rounds, short }: Settings): Pro
       headline: { title, unit: ' ms', values: Object.fromEntries(peers.map((peer) => [peer.name, p99(peer, 'cold')])) },
     },
   ];
-}
-
-export function isReady(adminPort: number): Promise<boolean> {
-  return fetch(`http://127.0.0.1:${adminPort}/readyz`).then(
-    ({ ok }) => ok,
-    () => false,
-  );
 }
 
 async function steadyP99(port: number, dir: string): Promise<number> {

@@ -11,7 +11,6 @@ import { reservePort } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import { countsOf, settled } from '../compare/checks.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
-import { isReady } from '../compare/first-seconds.ts';
 import { atMost, type Figure, noted, quantile, report, shown } from '../figures.ts';
 import { Cgroup } from '../overload/cgroup.ts';
 import { type Peer, plainTask } from '../peers/peer.ts';
@@ -143,9 +142,12 @@ async function probe({ port }: Contestant): Promise<Stalls> {
   return JSON.parse(stdout);
 }
 
-/** Traefik opens its port before it has read its routes. This check sends no request, so that it leaves no log line. */
-async function serves({ peer, adminPort }: Contestant, clients: Clients): Promise<boolean> {
-  if (peer.metrics === true) return isReady(adminPort);
+/**
+ * Our gateway is ready once it has started, but Traefik opens its port before it has read its routes. This check sends no
+ * request, so that it leaves no log line.
+ */
+async function serves({ peer }: Contestant, clients: Clients): Promise<boolean> {
+  if (peer.metrics === true) return true;
   const socket = visits[0] && (await clients.connect(visits[0]).catch(() => undefined));
   socket?.destroy();
   await sleep(2000);

@@ -10,7 +10,6 @@ import { reservePort } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import { makeCertificate } from '../compare/certificates.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
-import { isReady } from '../compare/first-seconds.ts';
 import { startOrigin } from '../compare/origin.ts';
 import {
   atMost,
@@ -50,8 +49,6 @@ interface Setup {
 async function startGateway(peer: Peer, { dir, upstreamPort, secondPort, cores = '1' }: Setup): Promise<Contestant> {
   const task = { ...plainTask, certificate: makeCertificate(dir), secondPort: secondPort ?? upstreamPort };
   const gateway = await startContestant(peer, { task, dir, upstreamPort, cores });
-  // A client would end the warm-up, and Kubernetes sends none before the Pod is ready.
-  if (peer.metrics === true) await until('it is ready', () => isReady(gateway.adminPort));
   await until('it responds', async () => {
     const tally = newTally();
     await once(visit(gateway.port, mainHost, tally, 1000), 'close').catch(() => null);

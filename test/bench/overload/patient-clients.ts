@@ -3,9 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { until } from '#test/support/until.ts';
 import { startContestant } from '../compare/contestant.ts';
-import { isReady } from '../compare/first-seconds.ts';
 import { parseH2load, parseWrk, runGenerator } from '../compare/load.ts';
 import { startOrigin } from '../compare/origin.ts';
 import { exactly, type Figure, median, noisyReleaseCheck, rangeOf, type Settings, shown } from '../figures.ts';
@@ -26,9 +24,8 @@ async function startWarm(
   const name = [version.name, ...flags].join('');
   const peer = group.around({ ...version, name, prepare: (args) => [...version.prepare(args), ...flags] });
   const task = { ...plainTask, secondPort: upstreamPort, gzip: gzip || undefined };
-  const { port, adminPort } = stack.use(await startContestant(peer, { task, dir, upstreamPort, cores: '1' }));
+  const { port } = stack.use(await startContestant(peer, { task, dir, upstreamPort, cores: '1' }));
   stack.defer(() => group.limitCpu(null));
-  await until('it is ready', () => isReady(adminPort));
   const run = (line: string, target: string) =>
     runGenerator([...line.split(' '), `http://127.0.0.1:${port}${target}`], dir);
   const wrk = async (args: string) => parseWrk(await run(`wrk -t1 --timeout=20s ${args}`, '/'));
