@@ -1,5 +1,14 @@
 import { expect, it } from 'vitest';
-import { atMost, isRegression, noisyReleaseCheck, ratioOf, releaseCheck, shareOf, tableLine } from './figures.ts';
+import {
+  atMost,
+  confirmedReleaseCheck,
+  isRegression,
+  noisyReleaseCheck,
+  ratioOf,
+  releaseCheck,
+  shareOf,
+  tableLine,
+} from './figures.ts';
 
 it('takes ratios within a round, so that a noisy round counts once', () => {
   expect(ratioOf('cpu', 1.3, [12, 120, 20], [10, 100, 10])).toMatchObject({ value: '1.20 (1.20–2)', passed: true });
@@ -26,6 +35,18 @@ it.each([
   ['noisy rounds that are all worse', true, noisyReleaseCheck('served', [30, 35, 40], [50, 80])],
 ])('takes %s for a regression: %s', (_, expected, figure) => {
   expect(isRegression(figure)).toBe(expected);
+});
+
+it.each([
+  ['a first pair that holds', [11], false],
+  ['one slow process among three', [12, 10, 11], false],
+  ['two slow processes among three', [12, 10, 12], true],
+  ['three slow processes', [12, 12, 12], true],
+])('judges the comparison with the last release for %s', async (_, costs, expected) => {
+  const unmeasured = [...costs];
+  const figure = await confirmedReleaseCheck('CPU', async () => [[unmeasured.shift() ?? Number.NaN], [10]]);
+  expect([isRegression(figure), unmeasured]).toEqual([expected, []]);
+  expect(figure.detail?.match(/\(/g)?.length ?? 1).toBe(costs.length);
 });
 
 it('writes a miss as .ci/run looks for it', () => {

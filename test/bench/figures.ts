@@ -83,6 +83,23 @@ export function releaseCheck(what: string, own: readonly number[], released: rea
   return { ...ratioOf(what, maxRatioToRelease, own, released), isReleaseCheck: true };
 }
 
+/** The costs of the same rounds in the current version and in the last release. */
+export type PairedCosts = readonly [own: readonly number[], released: readonly number[]];
+
+/**
+ * On a shared machine, the median ratio differs by up to a tenth from one pair of processes to the next. So after a miss,
+ * `measurePair` starts two further pairs, and the rounds of all three pairs count.
+ */
+export async function confirmedReleaseCheck(what: string, measurePair: () => Promise<PairedCosts>): Promise<Figure> {
+  const first = await measurePair();
+  const check = releaseCheck(what, ...first);
+  if (check.passed === true) return check;
+  const pairs = [first, await measurePair(), await measurePair()];
+  const [own, released] = [pairs.flatMap((pair) => pair[0]), pairs.flatMap((pair) => pair[1])];
+  const detail = `three pairs of processes: ${pairs.map((pair) => releaseCheck(what, ...pair).value).join(', ')}`;
+  return { ...releaseCheck(what, own, released), detail };
+}
+
 /**
  * For results of which more is better, and whose rounds differ too much for a median. The check is only missed if even
  * our best round is clearly below the release's worst.

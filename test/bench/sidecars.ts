@@ -2,7 +2,7 @@
 // core 1; the load and the origin share core 0.
 
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -16,7 +16,17 @@ import { startOrigin } from './compare/origin.ts';
 import { released, releasedCli } from './peers/easegress.ts';
 import { startNginxHops, type Hops } from './peers/nginx-hops.ts';
 import { cpuMicros, residentMb } from './processes.ts';
-import { atMost, type Figure, median, noted, ratioOf, releaseCheck, type Settings, shown } from './figures.ts';
+import {
+  atMost,
+  confirmedReleaseCheck,
+  type Figure,
+  median,
+  noted,
+  type PairedCosts,
+  ratioOf,
+  type Settings,
+  shown,
+} from './figures.ts';
 
 export async function measureSidecars({ dir, rounds, seconds }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
@@ -54,15 +64,17 @@ export async function measureSidecars({ dir, rounds, seconds }: Settings): Promi
       ...atMost('sidecar 25 s after load: RSS', { guard: 107 }, largestMb(), ' MB'),
       detail: `under load ${shown(loadedMb, ' MB')}`,
     },
-    await compareWithRelease(origin.port, { dir, rounds, seconds }),
+    await confirmedReleaseCheck(`two sidecars with mutual TLS: CPU ÷ ${released.name}`, () =>
+      measureBesideRelease(origin.port, { dir: mkdtempSync(path.join(dir, 'pair-')), rounds, seconds }),
+    ),
   ];
 }
 
 /** New sidecars of both versions get the load at once, so that noise and V8's warm-up affect them alike. */
-async function compareWithRelease(
+async function measureBesideRelease(
   originPort: number,
   { dir, rounds, seconds }: Omit<Settings, 'short'>,
-): Promise<Figure> {
+): Promise<PairedCosts> {
   await using fleets = new AsyncDisposableStack();
   const versions: Hops[] = [];
   for (const [name, command] of Object.entries({ current: cli, released: releasedCli })) {
@@ -77,7 +89,7 @@ async function compareWithRelease(
   const [now = [], before = []] = versions.map((_, index) =>
     results.map((round) => round[index]?.micros ?? Number.NaN),
   );
-  return releaseCheck(`two sidecars with mutual TLS: CPU ÷ ${released.name}`, now, before);
+  return [now, before];
 }
 
 /** Starts the fleet's operator, and the sidecars of a caller and of the origin. */

@@ -1,12 +1,12 @@
 // Turns the rounds of the rows in rows.ts into figures.
 
 import {
+  confirmedReleaseCheck,
   type Figure,
   type Limit,
   median,
   type PlainCost,
   ratioOf,
-  releaseCheck,
   type Settings,
   shown,
 } from '../figures.ts';
@@ -58,10 +58,12 @@ async function measureRow(row: Row, others: readonly Peer[], settings: Settings)
  * Both versions get the load at once and without pauses. After a pause V8 may compile again, and two processes of one
  * version then differ by up to a third.
  */
-async function compareWithRelease(row: Row, settings: Settings): Promise<Figure> {
+function compareWithRelease(row: Row, settings: Settings): Promise<Figure> {
   const rounds = settings.rounds + (settings.short ? 0 : 4);
-  const [now = [], before = []] = await runRow(row, [[easegress, released]], { ...settings, rounds });
-  return releaseCheck(`${row.title}: CPU ÷ ${released.name}`, cpuOf(now), cpuOf(before));
+  return confirmedReleaseCheck(`${row.title}: CPU ÷ ${released.name}`, async () => {
+    const [now = [], before = []] = await runRow(row, [[easegress, released]], { ...settings, rounds });
+    return [cpuOf(now), cpuOf(before)];
+  });
 }
 
 const cpuOf = (rounds: readonly Round[]): number[] => rounds.map(({ cpuPerRequest }) => cpuPerRequest);
